@@ -2,9 +2,8 @@
 //! what a level switches on.
 //!
 //! The table below decides what is finalized in a new cluster, and so what `ApiVersions` tells clients. A feature
-//! that is not in it is not served. In particular `transaction.version`, `share.version` and `streams.version` are
-//! absent: Java clients read an absent `transaction.version` as 0 and use the first transaction protocol. If the
-//! table said 2, they would use the second one.
+//! that is not in it is not served. In particular `share.version` and `streams.version` are absent, which clients
+//! read as level 0.
 
 use crate::{MetadataImage, TopicImage};
 
@@ -32,6 +31,8 @@ pub const KRAFT_VERSION: &str = "kraft.version";
 pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 /// Groups whose members are assigned by the coordinator (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
+/// The protocol of transactions: 1 writes their log in its flexible form, 2 gives each one an epoch of its own (KIP-890).
+pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// Our own level: gates record versions and the rules of [`crate::derive`], which Kafka's levels know
 /// nothing about.
 pub const RAUDAL_VERSION: &str = "raudal.version";
@@ -43,6 +44,10 @@ pub const ACCESS_NEEDS: &str = "ACLs and SCRAM users need version 4 of raudal.ve
 /// What a client is told that changes quotas or delegation tokens below the level that has them.
 pub const QUOTAS_NEED: &str = "Quotas and delegation tokens need version 5 of raudal.version. Upgrade all nodes, then \
                                run: kcli cluster upgrade";
+
+/// What is said of a transactional id below the level that has transactions.
+pub const TRANSACTIONS_NEED: &str = "Transactions need version 7 of raudal.version. Upgrade all nodes, then run: kcli \
+                                     cluster upgrade";
 
 /// Everything this version serves.
 pub const FEATURES: &[Feature] = &[
@@ -81,6 +86,13 @@ pub const FEATURES: &[Feature] = &[
         default_level: RaudalVersion::NEWEST.0,
         first_max_level: 1,
     },
+    Feature {
+        name: TRANSACTION_VERSION,
+        min_level: 0,
+        max_level: 2,
+        default_level: 2,
+        first_max_level: 0,
+    },
 ];
 
 /// The feature of that name, `None` if this version does not serve it.
@@ -98,7 +110,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(6);
+    pub const NEWEST: Self = Self(7);
 
     /// The level of that image.
     #[must_use]
@@ -155,6 +167,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn keeps_causes(self) -> bool {
         self.0 >= 6
+    }
+
+    /// Whether every broker coordinates transactions, writes their markers and hides what they have not committed.
+    #[must_use]
+    pub const fn has_transactions(self) -> bool {
+        self.0 >= 7
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

@@ -64,8 +64,8 @@ impl Kind {
             Self::BrokerChange(_) => 1,
             // 1: `created_at_level`.
             Self::Topic(_) => 1,
-            // 1 to 5: levels 2 to 6 of `raudal.version`.
-            Self::FeatureLevel(_) => 5,
+            // 1 to 6: levels 2 to 7 of `raudal.version`.
+            Self::FeatureLevel(_) => 6,
             _ => 0,
         }
     }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::ProducerEpoch;
 use crate::Uuid;
 
 /// A node of the cluster, broker or controller: `node.id`. Zero or more; -1 means "none" on the
@@ -76,6 +77,35 @@ impl ProducerId {
 impl fmt::Display for ProducerId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
+    }
+}
+
+/// One incarnation of a producer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ProducerIdAndEpoch {
+    /// The producer.
+    pub id: ProducerId,
+    /// Its incarnation. A higher one fences the lower ones.
+    pub epoch: ProducerEpoch,
+}
+
+impl ProducerIdAndEpoch {
+    /// "No producer", twice -1 on the wire.
+    pub const NONE: Self = Self::new(-1, -1);
+
+    /// From the numbers on the wire.
+    #[must_use]
+    pub const fn new(id: i64, epoch: i16) -> Self {
+        Self {
+            id: ProducerId(id),
+            epoch: ProducerEpoch(epoch),
+        }
+    }
+}
+
+impl fmt::Display for ProducerIdAndEpoch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.id, self.epoch)
     }
 }
 

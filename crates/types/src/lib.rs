@@ -20,7 +20,9 @@ mod uuid;
 pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};
 pub use error_code::ErrorCode;
-pub use ids::{DirectoryId, NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
+pub use ids::{
+    DirectoryId, NodeId, PartitionIndex, ProducerId, ProducerIdAndEpoch, TopicId, TopicPartition,
+};
 pub use uuid::{ParseUuidError, Uuid};
 
 /// Position of a record in a partition. Zero for the first record ever appended, never negative in

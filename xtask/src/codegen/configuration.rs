@@ -114,6 +114,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Consumer groups", &["group.", "offset"]),
+    ("Transactions", &["transaction"]),
     (
         "New topics, and topics that do not set a key themselves",
         &[

@@ -174,6 +174,12 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("ssl.truststore.type", "PEM or PKCS12, as ssl.keystore.type."),
     ("super.users", "Who may do everything, whatever access control lists say: User:alice;User:bob. Needs authorizer.class.name."),
     ("telemetry.max.bytes", "The most that a client may push of its metrics at once, compressed or not."),
+    ("transaction.max.timeout.ms", "The largest transaction.timeout.ms that a producer may ask for."),
+    ("transaction.partition.verification.enable", "Whether a leader asks the coordinator before it takes the first records of a transaction of the first protocol. Without that, a late request can leave a transaction open for ever."),
+    ("transaction.state.log.load.buffer.size", "How much is read at once while a coordinator takes over transactions."),
+    ("transaction.state.log.num.partitions", "Partitions of __transaction_state, taken when the first transactional id appears. It cannot change later."),
+    ("transaction.state.log.segment.bytes", "The size of a segment of __transaction_state, taken when the topic is created."),
+    ("transactional.id.expiration.ms", "A transactional id whose last transaction ended this long ago is forgotten; its producer has to start anew."),
     ("unclean.leader.election.enable", "unclean.leader.election.enable of topics that set none."),
     ("unclean.leader.election.interval.ms", "How often partitions without a leader are looked at for unclean.leader.election.enable."),
 ];

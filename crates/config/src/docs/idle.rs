@@ -13,7 +13,6 @@ const METADATA: &str =
 const TIERED: &str = "No effect: there is no tiered storage.";
 const SHARE: &str = "No effect: there are no share groups yet.";
 const STREAMS: &str = "No effect: there are no streams groups yet.";
-const TRANSACTIONS: &str = "No effect: there are no transactions yet.";
 const SASL: &str = "No effect: no mechanism that there is needs it.";
 const FOR_CLIENTS: &str =
     "No effect: it is for those who log in with a token, and this node only checks tokens.";
@@ -24,7 +23,7 @@ const LEVELS: &str = "No effect: every codec works at its usual level.";
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static BROKER: &[(&str, &str)] = &[
-    ("add.partitions.to.txn.", TRANSACTIONS),
+    ("add.partitions.to.txn.", "No effect: a request waits at the coordinator until the transaction before it is complete, and is not repeated."),
     ("alter.config.policy.class.name", CLASSES),
     ("alter.log.dirs.replication.quota.", "No effect: replicas are not moved between a broker's directories."),
     ("background.threads", THREADS),
@@ -104,8 +103,11 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("ssl.provider", JAVA_TLS),
     ("ssl.secure.random.implementation", JAVA_TLS),
     ("ssl.trustmanager.algorithm", JAVA_TLS),
-    ("transaction.", TRANSACTIONS),
-    ("transactional.id.expiration.ms", TRANSACTIONS),
+    ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "No effect: a transaction is aborted at the moment when its timeout passes."),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", "No effect: a transactional id is removed at the moment when it expires."),
+    ("transaction.state.log.min.isr", "No effect: __transaction_state has the cluster's min.insync.replicas, as far as it has that many replicas."),
+    ("transaction.state.log.replication.factor", "No effect: __transaction_state has a replica on every live broker up to 3, and gets more as brokers join."),
+    ("transaction.two.phase.commit.enable", "No effect: Kafka 4.4 has no stable version of InitProducerId that asks for it."),
     ("unstable.api.versions.enable", "No effect: no API has versions that are not stable."),
     ("unstable.feature.versions.enable", "No effect: no feature has levels that are not stable."),
 ];

@@ -44,12 +44,14 @@ const READ_BY_NAME: &[&str] = &[
     "sasl.mechanism.inter.broker.protocol",
     "security.inter.broker.protocol",
     "super.users",
+    "transaction.partition.verification.enable",
 ];
 
 /// Keys of a node that are applied when they change, in addition to those that apply to topics and groups.
 const FOLLOWED: &[&str] = &[
     "producer.id.expiration.ms",
     "raudal.check.compressed.records",
+    "transaction.partition.verification.enable",
 ];
 
 /// Broker keys that apply if a topic's or group's key is not set, and that key has an effect.

@@ -16,6 +16,7 @@ use super::roles::{ROLES, Roles};
 use super::settings::{
     ClientTelemetry, Elections, Events, Fetching, Groups, Logs, MetadataLog, Metrics,
     MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, Sockets, Tokens, Topics,
+    Transactions,
 };
 use super::{ServerConfig, Surroundings};
 use super::{access, checks, node_logins};
@@ -111,6 +112,7 @@ pub(super) fn build(
         producers: Producers::read(&properties),
         groups: Groups::read(&properties),
         offsets: Offsets::read(&properties),
+        transactions: Transactions::read(&properties),
         replication: Replication::read(&properties),
         metadata_log: MetadataLog::read(&properties),
         access,

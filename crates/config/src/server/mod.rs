@@ -54,6 +54,7 @@ pub(crate) use settings::KEYS_READ;
 pub use settings::{
     ClientTelemetry, Elections, Events, Fetching, Groups, Logs, MetadataLog, Metrics,
     MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, Sockets, Tokens, Topics,
+    Transactions,
 };
 
 /// Facts about this machine, and about how the node was started.
@@ -117,6 +118,8 @@ pub struct ServerConfig {
     pub groups: Groups,
     /// Offsets that consumer groups commit.
     pub offsets: Offsets,
+    /// Transactions.
+    pub transactions: Transactions,
     /// Replication between brokers.
     pub replication: Replication,
     /// The metadata log and its quorum.

@@ -236,6 +236,20 @@ settings! {
         offsets_topic_segment_bytes: i32 = "offsets.topic.segment.bytes",
     }
 
+    /// Transactions, and their topic.
+    Transactions {
+        /// The longest that a producer may ask its transactions to stay open.
+        transaction_max_timeout: Duration = "transaction.max.timeout.ms",
+        /// How long a transactional id without an open transaction is kept.
+        transactional_id_expiration: Duration = "transactional.id.expiration.ms",
+        /// Bytes per read while a partition of the topic is loaded.
+        transaction_state_log_load_buffer_size: i32 = "transaction.state.log.load.buffer.size",
+        /// Partitions of the topic. Used only when the topic is created.
+        transaction_state_log_num_partitions: i32 = "transaction.state.log.num.partitions",
+        /// Bytes of a segment of the topic.
+        transaction_state_log_segment_bytes: i32 = "transaction.state.log.segment.bytes",
+    }
+
     /// Replication between brokers.
     Replication {
         /// A follower that lags for longer leaves the ISR.

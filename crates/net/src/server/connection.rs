@@ -27,7 +27,10 @@ use super::counters::Counters;
 use super::gate::{self, Entry, Gate, Visitor};
 use super::refused::{Head, log_refused_login, log_refused_node};
 use super::resting::History;
-use super::{Answer, ConnectionContext, Limits, PREFACE, Prefixed, Reply, ReplyFuture, Service};
+use super::{
+    Answer, ConnectionContext, DeferredReply, Limits, PREFACE, Prefixed, Reply, ReplyFuture,
+    Service,
+};
 use crate::budget::Budgets;
 use crate::buffers::BufferPool;
 use crate::frames::{FrameError, FrameReader, LENGTH_BYTES};
@@ -131,6 +134,8 @@ struct Slot {
 enum Pending {
     Ready(Answer),
     Later(ReplyFuture),
+    /// Always the last one in flight.
+    Deferred(DeferredReply),
 }
 
 /// How the task goes on after it has dispatched the complete frames.
@@ -225,6 +230,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                 Ok(next) => next,
                 Err(reason) => return Poll::Ready(End::Closed(reason)),
             };
+            self.resume_deferred(cx);
             self.complete_replies(cx);
             if let Err(error) = self.flush(cx) {
                 return Poll::Ready(End::Closed(error.into()));
@@ -294,6 +300,14 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             None => self.service.dispatch(&self.context, frame),
             Some(_) => self.dispatch_at_gate(frame, &head),
         };
+        if let Reply::Close(reason) = reply {
+            head.log_refused(&self.context, reason);
+        }
+        self.queue(reply, charged_bytes);
+    }
+
+    /// Gives a reply its place behind those in flight.
+    fn queue(&mut self, reply: Reply, charged_bytes: usize) {
         let reply = match reply {
             Reply::Now(answer) if self.slots.is_empty() => {
                 self.push(answer);
@@ -301,9 +315,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             }
             Reply::Now(answer) => Pending::Ready(answer),
             Reply::Later(future) => Pending::Later(future),
+            Reply::Deferred(future) => Pending::Deferred(future),
             Reply::None => return self.charges.release(charged_bytes),
             Reply::Close(reason) => {
-                head.log_refused(&self.context, reason);
                 self.stage = Stage::Closing(Some(reason));
                 return self.charges.release(charged_bytes);
             }
@@ -312,6 +326,23 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             charged_bytes,
             reply,
         });
+    }
+
+    /// Goes on with the request that holds up the later ones, if there is one.
+    fn resume_deferred(&mut self, cx: &mut Context<'_>) {
+        while let Some(slot) = self.slots.back_mut()
+            && let Pending::Deferred(future) = &mut slot.reply
+            && let Poll::Ready(reply) = future.as_mut().poll(cx)
+        {
+            let charged_bytes = slot.charged_bytes;
+            self.slots.pop_back();
+            self.queue(reply, charged_bytes);
+        }
+    }
+
+    fn is_deferring(&self) -> bool {
+        let last = self.slots.back();
+        last.is_some_and(|slot| matches!(slot.reply, Pending::Deferred(_)))
     }
 
     /// Whether the client still has to show who it is.
@@ -405,6 +436,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             let polled = match &mut slot.reply {
                 Pending::Ready(answer) => Poll::Ready(Some(std::mem::take(answer))),
                 Pending::Later(future) => future.as_mut().poll(cx),
+                Pending::Deferred(_) => Poll::Pending,
             };
             let Poll::Ready(reply) = polled else {
                 return;
@@ -471,6 +503,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         let limits = &self.shared.limits;
         self.may_read()
             && !self.is_ignored()
+            && !self.is_deferring()
             && self.slots.len() < limits.max_in_flight_count
             && self.charges.in_flight_bytes < limits.max_in_flight_bytes
             && self.outbox.queued_bytes() < limits.max_unsent_bytes

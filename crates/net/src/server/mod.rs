@@ -34,7 +34,7 @@ pub use gate::Gate;
 pub use limits::{ConnectionCounts, Limits};
 pub use nodes::refuse_node;
 pub use preface::{PREFACE, Place, PrefaceHandler, Prefixed};
-pub use service::{Answer, ConnectionContext, Reply, ReplyFuture, Service};
+pub use service::{Answer, ConnectionContext, DeferredReply, Reply, ReplyFuture, Service};
 pub use socket::Socket;
 
 #[cfg(test)]

@@ -71,12 +71,18 @@ impl From<Segments> for Answer {
 /// A response that is completed later. `None` closes the connection without a response.
 pub type ReplyFuture = Pin<Box<dyn Future<Output = Option<Answer>> + Send>>;
 
+/// A reply that is not known yet.
+pub type DeferredReply = Pin<Box<dyn Future<Output = Reply> + Send>>;
+
 /// The response to one frame.
 pub enum Reply {
     /// The response.
     Now(Answer),
     /// Completed later. Dropped if the connection ends before.
     Later(ReplyFuture),
+    /// The request cannot take effect yet. The future is polled at once, and no later request of the connection is
+    /// dispatched before it has returned the reply: records that wait for their transaction are not overtaken.
+    Deferred(DeferredReply),
     /// No response: Produce with `acks=0`.
     None,
     /// Closes the connection after the earlier responses were sent.
@@ -88,6 +94,7 @@ impl fmt::Debug for Reply {
         match self {
             Self::Now(_) => f.write_str("Now"),
             Self::Later(_) => f.write_str("Later"),
+            Self::Deferred(_) => f.write_str("Deferred"),
             Self::None => f.write_str("None"),
             Self::Close(reason) => f.debug_tuple("Close").field(reason).finish(),
         }

@@ -66,6 +66,15 @@ impl Service for TestService {
                     async move { receiver.await.ok().map(Answer::from) },
                 ))
             }
+            Some(b'd') => {
+                let (sender, receiver) = oneshot::channel();
+                self.waiting.lock().insert(frame[1], sender);
+                Reply::Deferred(Box::pin(async move {
+                    receiver
+                        .await
+                        .map_or(Reply::None, |it| Reply::Now(it.into()))
+                }))
+            }
             Some(b'0') => Reply::None,
             Some(b'c') => Reply::Close("told to"),
             Some(b'p') => panic!("told to"),
@@ -171,6 +180,22 @@ async fn replies_come_in_the_order_of_requests_whatever_completes_first() {
     );
     server.orders.complete(b'1');
     for expected in ["l1", "now", "l2", "end"] {
+        assert_eq!(peer.receive().await.expect("a reply"), expected.as_bytes());
+    }
+}
+
+#[tokio::test]
+async fn a_deferred_request_is_not_overtaken_and_does_not_wait_for_earlier_replies() {
+    let server = start(Limits::default());
+    let mut peer = Peer::connect(&server).await;
+    peer.send(&[b"l1", b"d2", b"end"]).await;
+    server.orders.wait_for_dispatched(2).await;
+    assert!(peer.has_nothing_to_read().await);
+    assert_eq!(server.orders.dispatched.lock().len(), 2);
+    server.orders.complete(b'2');
+    server.orders.wait_for_dispatched(3).await;
+    server.orders.complete(b'1');
+    for expected in ["l1", "l2", "end"] {
         assert_eq!(peer.receive().await.expect("a reply"), expected.as_bytes());
     }
 }

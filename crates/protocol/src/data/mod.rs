@@ -14,6 +14,7 @@ pub mod consumer_protocol_subscription;
 pub mod group_metadata;
 pub mod legacy_offset_commit;
 pub mod offset_commit;
+pub mod transaction_log;
 
 /// Calls a macro with one `(module, type)` for each of them.
 #[macro_export]
@@ -42,6 +43,8 @@ macro_rules! for_each_data {
             (consumer_group_regular_expression, ConsumerGroupRegularExpressionValue)
             (consumer_protocol_subscription, ConsumerProtocolSubscription)
             (consumer_protocol_assignment, ConsumerProtocolAssignment)
+            (transaction_log, TransactionLogKey)
+            (transaction_log, TransactionLogValue)
         }
     };
 }

@@ -2,6 +2,8 @@
 //!
 //! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
 
+pub mod add_offsets_to_txn;
+pub mod add_partitions_to_txn;
 pub mod add_raft_voter;
 pub mod alter_client_quotas;
 pub mod alter_configs;
@@ -31,6 +33,7 @@ pub mod describe_topic_partitions;
 pub mod describe_transactions;
 pub mod describe_user_scram_credentials;
 pub mod elect_leaders;
+pub mod end_txn;
 pub mod expire_delegation_token;
 pub mod fetch;
 pub mod find_coordinator;
@@ -59,9 +62,11 @@ pub mod sasl_handshake;
 pub mod share_group_describe;
 pub mod streams_group_describe;
 pub mod sync_group;
+pub mod txn_offset_commit;
 pub mod unregister_broker;
 pub mod unregister_controller;
 pub mod update_features;
+pub mod write_txn_markers;
 
 /// Calls a macro with one `(ApiKey variant, module, request, response)` for each API that has
 /// codecs, in the order of their keys.
@@ -89,6 +94,11 @@ macro_rules! for_each_api {
             (DeleteRecords, delete_records, DeleteRecordsRequest, DeleteRecordsResponse)
             (InitProducerId, init_producer_id, InitProducerIdRequest, InitProducerIdResponse)
             (OffsetForLeaderEpoch, offset_for_leader_epoch, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse)
+            (AddPartitionsToTxn, add_partitions_to_txn, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse)
+            (AddOffsetsToTxn, add_offsets_to_txn, AddOffsetsToTxnRequest, AddOffsetsToTxnResponse)
+            (EndTxn, end_txn, EndTxnRequest, EndTxnResponse)
+            (WriteTxnMarkers, write_txn_markers, WriteTxnMarkersRequest, WriteTxnMarkersResponse)
+            (TxnOffsetCommit, txn_offset_commit, TxnOffsetCommitRequest, TxnOffsetCommitResponse)
             (DescribeAcls, describe_acls, DescribeAclsRequest, DescribeAclsResponse)
             (CreateAcls, create_acls, CreateAclsRequest, CreateAclsResponse)
             (DeleteAcls, delete_acls, DeleteAclsRequest, DeleteAclsResponse)

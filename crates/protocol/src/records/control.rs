@@ -6,7 +6,7 @@
 //! ```
 
 use bytes::{Buf, BufMut};
-use types::{ProducerEpoch, ProducerId, TimestampMs};
+use types::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, TimestampMs};
 
 use super::batch::Batch;
 use super::builder::{BatchBuilder, BuildError};
@@ -35,6 +35,26 @@ pub struct EndTxnMarker {
     pub outcome: Outcome,
     /// Epoch of the transaction coordinator that has ended it. Older coordinators are fenced.
     pub coordinator_epoch: i32,
+}
+
+/// What a coordinator wants written to each partition of a transaction that has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Marker {
+    /// Whose transaction it ends.
+    pub producer: ProducerIdAndEpoch,
+    /// What the control record says.
+    pub end: EndTxnMarker,
+    /// Whether the epoch is above that of the transaction's records, as in `transaction.version` 2. Such a marker never
+    /// ends a transaction of its own epoch: that is the next one.
+    pub bumps_epoch: bool,
+}
+
+impl Marker {
+    /// The control batch.
+    pub fn to_batch(self, timestamp: TimestampMs) -> Result<Batch, BuildError> {
+        let ProducerIdAndEpoch { id, epoch } = self.producer;
+        self.end.to_batch(id, epoch, timestamp)
+    }
 }
 
 /// The contents of a control batch.

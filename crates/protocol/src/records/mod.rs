@@ -35,7 +35,7 @@ mod walk;
 pub use batch::{Batch, Batches, split_batches};
 pub use builder::{BatchBuilder, BuildError};
 pub use compression::Compression;
-pub use control::{ControlRecord, EndTxnMarker, Outcome};
+pub use control::{ControlRecord, EndTxnMarker, Marker, Outcome};
 pub use crc::{crc32c, verify_crc};
 pub use error::BatchError;
 pub use filter::{KeyedRecord, RecordFilter, Selected, empty_batch};

@@ -1,0 +1,116 @@
+//! `EndTxn` (key 26): request and response.
+//!
+//! Generated from `schema/` by `cargo run -p xtask -- codegen`; do not edit.
+
+use crate::wire::{DecodeError, EncodeError, Reader, Writer};
+use crate::{ApiKey, Message, Request, Str};
+
+/// Body of a `EndTxn` request, versions 0-5.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct EndTxnRequest {
+    /// `string`.
+    pub transactional_id: Str,
+    /// `int64`.
+    pub producer_id: i64,
+    /// `int16`.
+    pub producer_epoch: i16,
+    /// `bool`.
+    pub committed: bool,
+}
+
+impl Message for EndTxnRequest {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        r.begin("EndTxnRequest", version, 0..=5, version >= 3)?;
+        let message = Self {
+            transactional_id: r.string()?,
+            producer_id: r.i64()?,
+            producer_epoch: r.i16()?,
+            committed: r.bool()?,
+        };
+        r.skip_tags()?;
+        Ok(message)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.begin("EndTxnRequest", version, 0..=5, version >= 3)?;
+        w.string(&self.transactional_id)?;
+        w.i64(self.producer_id);
+        w.i16(self.producer_epoch);
+        w.bool(self.committed);
+        w.no_tags();
+        Ok(())
+    }
+
+    fn encoded_len(&self) -> usize {
+        17 + self.transactional_id.len()
+    }
+}
+
+impl Request for EndTxnRequest {
+    const KEY: ApiKey = ApiKey::EndTxn;
+    type Response = EndTxnResponse;
+}
+
+/// Body of a `EndTxn` response, versions 0-5.
+#[derive(Debug, Clone, PartialEq)]
+pub struct EndTxnResponse {
+    /// `int32`.
+    pub throttle_time_ms: i32,
+    /// `int16`.
+    pub error_code: i16,
+    /// `int64`, versions 5+, default -1, ignorable.
+    pub producer_id: i64,
+    /// `int16`, versions 5+, default -1, ignorable.
+    pub producer_epoch: i16,
+}
+
+impl Default for EndTxnResponse {
+    fn default() -> Self {
+        Self {
+            throttle_time_ms: 0,
+            error_code: 0,
+            producer_id: -1,
+            producer_epoch: -1,
+        }
+    }
+}
+
+impl Message for EndTxnResponse {
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        r.begin("EndTxnResponse", version, 0..=5, version >= 3)?;
+        let message = Self {
+            throttle_time_ms: r.i32()?,
+            error_code: r.i16()?,
+            producer_id: r.field_or(version >= 5, -1, Reader::i64)?,
+            producer_epoch: r.field_or(version >= 5, -1, Reader::i16)?,
+        };
+        r.skip_tags()?;
+        Ok(message)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.begin("EndTxnResponse", version, 0..=5, version >= 3)?;
+        w.i32(self.throttle_time_ms);
+        w.error_code(self.error_code);
+        if version >= 5 {
+            w.i64(self.producer_id);
+        }
+        if version >= 5 {
+            w.i16(self.producer_epoch);
+        }
+        w.no_tags();
+        Ok(())
+    }
+
+    fn encoded_len(&self) -> usize {
+        17
+    }
+
+    fn throttle_time_ms(&self) -> i32 {
+        self.throttle_time_ms
+    }
+
+    fn set_throttle_time_ms(&mut self, ms: i32) {
+        self.throttle_time_ms = ms;
+    }
+}
