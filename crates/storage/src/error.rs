@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
 use crate::disk;
 
@@ -127,6 +127,29 @@ pub enum AppendError {
         epoch: ProducerEpoch,
         /// The newest known epoch.
         current: ProducerEpoch,
+    },
+    /// A transactional batch would open a transaction that its coordinator does not know, or has ended already:
+    /// `INVALID_TXN_STATE`.
+    #[error("producer {producer} has no open transaction with this partition")]
+    OutsideTransaction {
+        /// The batch's producer.
+        producer: ProducerIdAndEpoch,
+    },
+    /// The batch is not transactional, but its producer has an open transaction: `INVALID_TXN_STATE`.
+    #[error("producer {producer} has an open transaction, and the batch is not part of it")]
+    InsideTransaction {
+        /// The batch's producer.
+        producer: ProducerIdAndEpoch,
+    },
+    /// A newer coordinator has written a marker for this producer already: `TRANSACTION_COORDINATOR_FENCED`.
+    #[error("producer {producer_id} has coordinator epoch {current}, the marker has {epoch}")]
+    CoordinatorFenced {
+        /// The producer.
+        producer_id: ProducerId,
+        /// The marker's coordinator epoch.
+        epoch: i32,
+        /// The newest known coordinator epoch.
+        current: i32,
     },
     /// The batches are larger than a segment may be: `RECORD_LIST_TOO_LARGE`.
     #[error("{size_bytes} bytes do not fit into a segment of {segment_bytes}")]

@@ -37,7 +37,7 @@ mod epochs;
 mod error;
 mod files;
 pub mod log;
-mod producers;
+pub mod producers;
 mod removals;
 mod room;
 mod segment;
@@ -54,4 +54,4 @@ pub use log::{
     RecoveryReport, RetiredSegment, SegmentTimes, Shutdown, TimestampOffset, ValidatedBatch,
     take_stock,
 };
-pub use producers::ProducerDescription;
+pub use producers::{AbortedTransaction, Admission, Origin, ProducerDescription, Standing};

@@ -23,6 +23,7 @@ mod key_map;
 mod pace;
 mod round;
 mod rules;
+mod transactions;
 
 #[cfg(test)]
 mod tests;
@@ -33,6 +34,7 @@ use types::{Offset, TimestampMs};
 use crate::{Error, Log};
 
 pub use pace::{Pace, Stopped};
+pub use transactions::{CleanedTransactions, MarkerFate};
 
 /// Limits on what a round of compaction may use.
 #[derive(Debug, Clone, Copy, PartialEq)]

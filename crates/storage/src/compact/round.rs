@@ -1,25 +1,25 @@
 //! One round of compaction of one log: collects the keys, then rewrites the segments group by group.
 
-use std::collections::HashMap;
 use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use protocol::records::{Batch, BatchHeader, RecordFilter, empty_batch};
-use types::{Offset, ProducerId, TimestampMs};
+use types::{Offset, TimestampMs};
 
 use super::batches::Batches;
 use super::cleaned::Cleaned;
 use super::group::group;
 use super::key_map::KeyMap;
 use super::pace::{Pace, Stopped};
-use super::rules::{self, Round, Verdict};
+use super::rules::{Round, Verdict};
 use super::{CleanOptions, CleanReport};
 use crate::disk::is_short_of_resources;
 use crate::files::SMALL_FILE_BYTES_MAX;
 use crate::files::names::Kind;
 use crate::log::{CleaningView, Group};
+use crate::producers::LastBatches;
 use crate::segment::Segment;
 use crate::{Error, Log};
 
@@ -186,7 +186,7 @@ impl Worker<'_> {
         let transactions = read_transactions(group)?;
         let mut task = Task {
             has_transactions: !transactions.is_empty(),
-            last_offsets: self.log.lock().last_offsets_of_producers(),
+            last_batches: self.log.lock().last_batches_of_producers(),
             cleaned: Cleaned::new(group, &self.view.config, self.io_buffer_bytes),
             group,
             round,
@@ -237,7 +237,7 @@ impl Worker<'_> {
         self.report.dropped_count += u64::from(selected.dropped_count);
         self.report.keyless_count += keyless_count;
         let horizon = round.new_horizon(header).filter(|_| has_waiting);
-        let stays_empty = is_last || rules::is_last_of_producer(header, &task.last_offsets);
+        let stays_empty = is_last || task.last_batches.contains(header);
         if selected.dropped_count == 0
             && horizon.is_none()
             && (selected.kept_count > 0 || stays_empty)
@@ -313,7 +313,7 @@ struct Task<'a> {
     group: &'a Group,
     round: &'a Round,
     has_transactions: bool,
-    last_offsets: HashMap<ProducerId, Offset>,
+    last_batches: LastBatches,
     cleaned: Cleaned,
 }
 

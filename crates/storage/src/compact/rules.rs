@@ -16,10 +16,8 @@
 //! record, and its tombstones stay; but a later record outside of transactions replaces it. This keeps more than
 //! necessary, until aborted transactions are known here.
 
-use std::collections::HashMap;
-
 use protocol::records::{BatchHeader, KeyedRecord};
-use types::{Offset, ProducerId, TimestampMs};
+use types::{Offset, TimestampMs};
 
 use super::key_map::KeyMap;
 
@@ -80,12 +78,4 @@ impl Round {
         let is_new = !header.has_delete_horizon();
         is_new.then(|| self.now_ms.saturating_add(self.delete_retention_ms))
     }
-}
-
-/// Whether a batch without records must stay, because it is its producer's last.
-pub(super) fn is_last_of_producer(
-    header: &BatchHeader,
-    last_offsets: &HashMap<ProducerId, Offset>,
-) -> bool {
-    last_offsets.get(&header.producer_id) == Some(&header.last_offset())
 }

@@ -58,7 +58,7 @@ impl Log {
     ///
     /// A retry of one of a producer's last five batches writes nothing, and returns the offsets of the first attempt
     /// with `duplicate` set. Several batches in one call must be from one producer, and either all of them are retries
-    /// or none is.
+    /// or none is. A marker comes alone. Transactions are checked by each batch's [`Origin`](crate::Origin).
     ///
     /// # Errors
     /// See [`AppendError`]; the log is unchanged. A full disk only refuses the append; a failing one takes the whole
@@ -77,7 +77,8 @@ impl Log {
             });
         }
         let placed = self.place(batches, leader_epoch)?;
-        if let Some(duplicate) = self.find_duplicate(&placed)? {
+        self.check_markers(batches)?;
+        if let Some(duplicate) = self.find_duplicate(batches, &placed)? {
             return Ok(duplicate);
         }
         let size_bytes = size_of(&placed);
@@ -171,14 +172,19 @@ impl Log {
     }
 
     /// Checks the sequence numbers. If all batches are retries, returns the offsets of the first attempt.
-    fn find_duplicate(&self, placed: &[Placed<'_>]) -> Result<Option<AppendInfo>, AppendError> {
+    fn find_duplicate(
+        &self,
+        batches: &[ValidatedBatch],
+        placed: &[Placed<'_>],
+    ) -> Result<Option<AppendInfo>, AppendError> {
         let mut duplicates = SmallVec::<[_; 2]>::new();
-        for (i, batch) in placed.iter().enumerate() {
-            let earlier = placed.iter().take(i).map(|p| &p.header);
-            match self
-                .producers
-                .check(&batch.header, batch.header.base_offset, earlier)?
-            {
+        for (i, (batch, Placed { header, .. })) in batches.iter().zip(placed).enumerate() {
+            if header.is_control() {
+                continue;
+            }
+            let mut earlier = placed.iter().take(i).map(|p| &p.header);
+            let earlier = earlier.rfind(|it| it.producer_id == header.producer_id);
+            match self.producers.check_after(earlier, header, batch.origin)? {
                 Verdict::Append => {}
                 Verdict::Duplicate(meta) => duplicates.push(meta),
             }

@@ -11,12 +11,12 @@
 //! The clean offset only says where the next compaction begins. If it is lost, that begins at the log start and reads
 //! more than necessary.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
-use types::{Offset, ProducerId, TimestampMs};
+use types::{Offset, TimestampMs};
 
 use super::Log;
+use crate::producers::LastBatches;
 use crate::segment::Segment;
 use crate::{Error, LogConfig};
 
@@ -163,9 +163,9 @@ impl Log {
         Ok(())
     }
 
-    /// The offset of the last record of every producer that has not expired.
-    pub(crate) fn last_offsets_of_producers(&self) -> HashMap<ProducerId, Offset> {
-        self.producers.last_offsets()
+    /// The last batch of every producer that has not expired.
+    pub(crate) fn last_batches_of_producers(&self) -> LastBatches {
+        self.producers.last_batches()
     }
 }
 

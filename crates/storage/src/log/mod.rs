@@ -37,6 +37,7 @@ mod roll;
 mod stock;
 mod swap;
 mod swap_recovery;
+mod transactions;
 mod truncate;
 mod values;
 
@@ -242,13 +243,6 @@ impl Log {
     #[must_use]
     pub fn producer_count(&self) -> usize {
         self.producers.len()
-    }
-
-    /// End of the records that a `read_committed` consumer may read, for this high watermark. Exclusive.
-    #[must_use]
-    pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
-        let unstable = self.producers.first_unstable_offset(high_watermark);
-        unstable.map_or(high_watermark, |offset| offset.min(high_watermark))
     }
 
     /// The current settings.

@@ -8,7 +8,7 @@ use protocol::records::{Batch, BatchHeader, Validated};
 use types::{Clock, LeaderEpoch, Offset, TimestampMs, TopicId, TopicPartition};
 
 use crate::disk::Disk;
-use crate::{AppendError, LogConfig};
+use crate::{AppendError, LogConfig, Origin};
 
 /// The dependencies of a log.
 #[derive(Debug, Clone)]
@@ -82,13 +82,15 @@ pub struct RecoveryReport {
 /// A batch that `protocol::records::validate_for_append` has accepted.
 #[derive(Debug, Clone)]
 pub struct ValidatedBatch {
-    batch: Batch,
+    pub(super) batch: Batch,
+    pub(super) origin: Origin,
 }
 
 impl From<Validated> for ValidatedBatch {
     fn from(validated: Validated) -> Self {
         Self {
             batch: validated.batch,
+            origin: Origin::default(),
         }
     }
 }
@@ -104,7 +106,15 @@ impl ValidatedBatch {
         if batch.bytes.len() != bytes.len() {
             return Err(malformed("bytes follow the batch".to_owned()));
         }
-        Ok(Self { batch })
+        let origin = Origin::default();
+        Ok(Self { batch, origin })
+    }
+
+    /// Says who writes the batch, which decides the rules for its append. Without this, it is a client whose
+    /// transaction coordinator was not asked.
+    #[must_use]
+    pub fn with_origin(self, origin: Origin) -> Self {
+        Self { origin, ..self }
     }
 
     /// The batch's header, as the producer sent it.

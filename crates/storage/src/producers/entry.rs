@@ -9,12 +9,15 @@ pub(crate) const WINDOW: usize = 5;
 /// Stands for "no sequence".
 pub(crate) const NO_SEQUENCE: i32 = -1;
 
+/// The coordinator epoch of a producer without markers.
+pub(crate) const NO_COORDINATOR_EPOCH: i32 = -1;
+
 /// What the log remembers of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct BatchMeta {
+pub struct BatchMeta {
     pub(crate) last_sequence: i32,
-    /// Inclusive.
-    pub(crate) last_offset: Offset,
+    /// Offset of its last record. Inclusive.
+    pub last_offset: Offset,
     /// Last offset minus first; also last sequence minus first.
     pub(crate) offset_delta: i32,
     pub(crate) timestamp: TimestampMs,
@@ -30,7 +33,9 @@ impl BatchMeta {
         }
     }
 
-    pub(crate) fn base_offset(&self) -> Offset {
+    /// Offset of its first record.
+    #[must_use]
+    pub fn base_offset(&self) -> Offset {
         self.last_offset
             .saturating_sub(i64::from(self.offset_delta))
     }
@@ -57,26 +62,28 @@ pub(crate) struct Producer {
     pub(crate) coordinator_epoch: i32,
     /// First offset of the open transaction, if there is one.
     pub(crate) transaction_start: Option<Offset>,
+    /// Its markers lie below this offset. A snapshot does not have it, so there it is the snapshot's offset.
+    pub(crate) markers_end: Offset,
     /// The largest timestamp of the last batch or transaction marker, as the producer sent it.
     pub(crate) last_timestamp: TimestampMs,
     /// When the producer last wrote, for expiry: by the broker's clock if that is known, else the batch's timestamp.
     pub(crate) last_seen_ms: TimestampMs,
 }
 
-impl Default for Producer {
-    fn default() -> Self {
+impl Producer {
+    /// A producer that has written nothing, unless it is markers below `markers_end`.
+    pub(crate) fn new(markers_end: Offset) -> Self {
         Self {
             epoch: ProducerEpoch::NONE,
             batches: Vec::new(),
-            coordinator_epoch: -1,
+            coordinator_epoch: NO_COORDINATOR_EPOCH,
+            markers_end,
             transaction_start: None,
             last_timestamp: -1,
             last_seen_ms: 0,
         }
     }
-}
 
-impl Producer {
     /// Begins an epoch. If it is a new one, the batches of the old one are forgotten.
     pub(crate) fn start_epoch(&mut self, epoch: ProducerEpoch) {
         if self.epoch != epoch {

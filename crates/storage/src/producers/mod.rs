@@ -9,20 +9,32 @@
 //!
 //! The state can always be rebuilt from the log. A [`snapshot`] only makes that faster; after a truncation the state is
 //! read from a snapshot at or below the new end.
+//!
+//! Nothing here touches a file or a clock, so the simulator runs these rules over a log without bytes.
 
+mod aborted;
 mod check;
 mod entry;
+mod origin;
 pub(crate) mod snapshot;
 #[cfg(test)]
 mod tests;
+mod unstable;
+mod unverified;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
-use protocol::records::{BatchHeader, EndTxnMarker};
+use protocol::records::{BatchHeader, EndTxnMarker, Outcome};
 use types::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 
-pub(crate) use check::Verdict;
-pub(crate) use entry::{BatchMeta, Producer};
+pub use aborted::{AbortedSearch, AbortedTransaction};
+pub use check::Verdict;
+pub(crate) use check::producer_of;
+pub use entry::BatchMeta;
+pub(crate) use entry::Producer;
+pub use origin::{Admission, Origin, Standing};
+use unstable::Unstable;
+use unverified::Unverified;
 
 /// A producer's state for `DescribeProducers`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,24 +53,31 @@ pub struct ProducerDescription {
     pub transaction_start_offset: Option<Offset>,
 }
 
-/// The producers of one log.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Producers {
-    by_id: HashMap<ProducerId, Producer>,
-    /// Open transactions by first offset.
-    open: BTreeMap<Offset, ProducerId>,
-    /// Ended transactions by first offset, until the high watermark has passed their marker.
-    ended: BTreeMap<Offset, EndedTransaction>,
+/// Each producer's epoch, and the last offset (inclusive) of its last batch of records in that epoch.
+#[derive(Debug, Clone, Default)]
+pub struct LastBatches(HashMap<ProducerId, (ProducerEpoch, Option<Offset>)>);
+
+impl LastBatches {
+    /// Whether this batch holds its producer's state: it is the last one with records, or a marker of an epoch that has
+    /// no records.
+    #[must_use]
+    pub fn contains(&self, header: &BatchHeader) -> bool {
+        match self.0.get(&header.producer_id) {
+            Some((_, Some(last_offset))) => *last_offset == header.last_offset(),
+            Some((epoch, None)) => header.is_control() && header.producer_epoch == *epoch,
+            None => false,
+        }
+    }
 }
 
-/// A transaction whose marker is in the log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct EndedTransaction {
-    pub(crate) producer_id: ProducerId,
-    pub(crate) first_offset: Offset,
-    /// Offset of the marker. Inclusive.
-    pub(crate) last_offset: Offset,
-    pub(crate) is_aborted: bool,
+/// The producers of one log.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Producers {
+    by_id: HashMap<ProducerId, Producer>,
+    unstable: Unstable,
+    unverified: Unverified,
+    /// The markers of producers that have expired lie below this offset.
+    forgotten_markers_end: Offset,
 }
 
 impl Producers {
@@ -71,7 +90,9 @@ impl Producers {
         self.by_id.get(&id)
     }
 
-    pub(crate) fn describe(&self) -> Vec<ProducerDescription> {
+    /// All producers, in no order.
+    #[must_use]
+    pub fn describe(&self) -> Vec<ProducerDescription> {
         let describe = |(id, producer): (&ProducerId, &Producer)| ProducerDescription {
             producer_id: *id,
             producer_epoch: producer.epoch,
@@ -83,18 +104,19 @@ impl Producers {
         self.by_id.iter().map(describe).collect()
     }
 
-    /// The offset of the last record of every producer. Inclusive.
-    pub(crate) fn last_offsets(&self) -> HashMap<ProducerId, Offset> {
+    /// The batches that compaction keeps for the producers' sake.
+    #[must_use]
+    pub fn last_batches(&self) -> LastBatches {
         let last = |(id, producer): (&ProducerId, &Producer)| {
-            let batch = producer.batches().last()?;
-            Some((*id, batch.last_offset))
+            let last_offset = producer.batches().last().map(|batch| batch.last_offset);
+            (*id, (producer.epoch, last_offset))
         };
-        self.by_id.iter().filter_map(last).collect()
+        LastBatches(self.by_id.iter().map(last).collect())
     }
 
-    /// Adds a batch that is in the log: appended just now, copied from the leader, or read again. `seen_ms` is the time
-    /// for expiry.
-    pub(crate) fn on_batch(&mut self, header: &BatchHeader, seen_ms: TimestampMs) {
+    /// Adds a batch of records that is in the log: appended just now, copied from the leader, or read again. `seen_ms`
+    /// is the time for expiry.
+    pub fn on_batch(&mut self, header: &BatchHeader, seen_ms: TimestampMs) {
         if !header.has_producer() || header.is_control() {
             return;
         }
@@ -104,17 +126,17 @@ impl Producers {
         producer.last_seen_ms = seen_ms;
         if header.is_transactional() && producer.transaction_start.is_none() {
             producer.transaction_start = Some(header.base_offset);
-            self.open.insert(header.base_offset, header.producer_id);
+            self.unstable.on_begin(header.base_offset, seen_ms);
         }
     }
 
-    /// Processes a transaction marker. Returns the transaction that it ends, if one was open.
-    pub(crate) fn on_marker(
+    /// Adds a marker that is in the log. Returns the transaction that it aborts, if one was open.
+    pub fn on_marker(
         &mut self,
         header: &BatchHeader,
         marker: EndTxnMarker,
         seen_ms: TimestampMs,
-    ) -> Option<EndedTransaction> {
+    ) -> Option<AbortedTransaction> {
         if !header.has_producer() {
             return None;
         }
@@ -123,44 +145,64 @@ impl Producers {
         producer.coordinator_epoch = marker.coordinator_epoch;
         producer.last_timestamp = header.max_timestamp;
         producer.last_seen_ms = seen_ms;
+        producer.markers_end = header.next_offset();
         let first_offset = producer.transaction_start.take()?;
-        self.open.remove(&first_offset);
-        let ended = EndedTransaction {
+        let last_offset = header.last_offset();
+        let last_stable_offset = self.unstable.on_end(first_offset, last_offset);
+        (marker.outcome == Outcome::Abort).then_some(AbortedTransaction {
             producer_id: header.producer_id,
             first_offset,
-            last_offset: header.last_offset(),
-            is_aborted: marker.outcome == protocol::records::Outcome::Abort,
-        };
-        self.ended.insert(first_offset, ended);
-        Some(ended)
+            last_offset,
+            last_stable_offset,
+        })
     }
 
     fn entry(&mut self, id: ProducerId) -> &mut Producer {
-        self.by_id.entry(id).or_default()
+        self.by_id.entry(id).or_insert_with(|| {
+            self.unverified.forget(id);
+            Producer::new(self.forgotten_markers_end)
+        })
     }
 
     /// First offset of the oldest transaction whose outcome is unknown to a consumer at `high_watermark`: it is still
     /// open, or its marker is not replicated yet.
-    pub(crate) fn first_unstable_offset(&self, high_watermark: Offset) -> Option<Offset> {
-        let open = self.open.keys().next().copied();
-        let undecided = |t: &&EndedTransaction| t.last_offset >= high_watermark;
-        let ended = self.ended.values().find(undecided).map(|t| t.first_offset);
-        [open, ended].into_iter().flatten().min()
+    #[must_use]
+    pub fn first_unstable_offset(&self, high_watermark: Offset) -> Option<Offset> {
+        self.unstable.first_offset(high_watermark)
+    }
+
+    /// End of the records that a `read_committed` consumer may read. Exclusive.
+    #[must_use]
+    pub fn last_stable_offset(&self, log_start_offset: Offset, high_watermark: Offset) -> Offset {
+        let unstable = self.first_unstable_offset(high_watermark);
+        unstable.map_or(high_watermark, |offset| {
+            offset.max(log_start_offset).min(high_watermark)
+        })
+    }
+
+    /// When the oldest open transaction began; for one that began below a snapshot, when it last wrote before that.
+    #[must_use]
+    pub fn oldest_transaction_ms(&self) -> Option<TimestampMs> {
+        self.unstable.oldest_began_ms()
     }
 
     /// Forgets ended transactions whose marker is below `high_watermark`.
-    pub(crate) fn on_high_watermark(&mut self, high_watermark: Offset) {
-        if !self.ended.is_empty() {
-            self.ended.retain(|_, t| t.last_offset >= high_watermark);
-        }
+    pub fn on_high_watermark(&mut self, high_watermark: Offset) {
+        self.unstable.on_high_watermark(high_watermark);
     }
 
     /// Forgets producers that have been silent for `expiration_ms`, unless they have an open transaction.
-    pub(crate) fn expire(&mut self, now_ms: TimestampMs, expiration_ms: i64) {
+    pub fn expire(&mut self, now_ms: TimestampMs, expiration_ms: i64) {
         self.by_id.retain(|_, producer| {
-            producer.transaction_start.is_some()
-                || now_ms.saturating_sub(producer.last_seen_ms) < expiration_ms
+            let stays = producer.transaction_start.is_some()
+                || now_ms.saturating_sub(producer.last_seen_ms) < expiration_ms;
+            if !stays {
+                self.forgotten_markers_end = self.forgotten_markers_end.max(producer.markers_end);
+            }
+            stays
         });
+        self.unverified.expire(now_ms, expiration_ms);
+        self.unstable.shrink();
     }
 
     /// Forgets all producers.

@@ -119,15 +119,18 @@ pub(crate) fn decode(bytes: &[u8], offset: Offset) -> Result<Producers, Snapshot
     {
         return Err(SnapshotError::Length(bytes.len()));
     }
-    let mut producers = Producers::default();
+    let mut producers = Producers {
+        forgotten_markers_end: offset,
+        ..Producers::default()
+    };
     for (i, entry) in entries.chunks_exact(ENTRY_LEN).enumerate() {
         take_entry(&mut producers, entry, offset).ok_or(SnapshotError::Entry(i))?;
     }
-    let open = producers
-        .by_id
-        .iter()
-        .filter_map(|(id, p)| Some((p.transaction_start?, *id)));
-    producers.open = open.collect();
+    for producer in producers.by_id.values() {
+        if let Some(first_offset) = producer.transaction_start {
+            (producers.unstable).on_begin(first_offset, producer.last_timestamp);
+        }
+    }
     Ok(producers)
 }
 

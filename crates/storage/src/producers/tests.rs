@@ -39,24 +39,17 @@ fn readers_of_committed_records_stop_at_the_oldest_open_transaction() {
     producers.on_batch(&header(2, 0, 11, true), 0);
     producers.on_batch(&header(1, 1, 12, true), 0);
     assert_eq!(producers.first_unstable_offset(13), Some(10));
-    let ended = producers.on_marker(&marker(1, 13), COMMIT, 0).unwrap();
-    assert_eq!(
-        (ended.first_offset, ended.last_offset, ended.is_aborted),
-        (10, 13, false)
-    );
+    assert_eq!(producers.on_marker(&marker(1, 13), COMMIT, 0), None);
     // A marker that is not replicated yet decides nothing.
     assert_eq!(producers.first_unstable_offset(13), Some(10));
     assert_eq!(producers.first_unstable_offset(14), Some(11));
-    assert!(
-        producers
-            .on_marker(&marker(2, 14), ABORT, 0)
-            .unwrap()
-            .is_aborted
-    );
+    let aborted = producers.on_marker(&marker(2, 14), ABORT, 0).unwrap();
+    assert_eq!((aborted.first_offset, aborted.last_offset), (11, 14));
+    assert_eq!(aborted.last_stable_offset, 15);
     assert_eq!(producers.first_unstable_offset(14), Some(11));
     assert_eq!(producers.first_unstable_offset(15), None);
     producers.on_high_watermark(15);
-    assert!(producers.ended.is_empty());
+    assert_eq!(producers.unstable.ended_count(), 0);
     assert_eq!(producers.on_marker(&marker(2, 15), ABORT, 0), None);
 }
 

@@ -132,6 +132,10 @@ fn of_log(partition: &Partition, error: &AppendError, log_start_offset: Offset) 
     let code = match error {
         AppendError::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
         AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+        AppendError::OutsideTransaction { .. } | AppendError::InsideTransaction { .. } => {
+            ErrorCode::InvalidTxnState
+        }
+        AppendError::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
         AppendError::LargerThanSegment { .. } => return ErrorCode::RecordListTooLarge.into(),
         AppendError::StaleLeaderEpoch { .. } => return ErrorCode::NotLeaderOrFollower.into(),
         AppendError::Malformed { .. } => ErrorCode::InvalidRecord,

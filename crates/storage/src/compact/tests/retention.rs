@@ -107,6 +107,7 @@ fn transactional(bench: &Bench, sequence: i32, items: &str) {
             .set_producer(ProducerId(1), ProducerEpoch(0), sequence)
             .set_transactional(true);
     });
+    let batch = batch.with_origin(crate::Origin::Producer(crate::Admission::Unchecked));
     bench.log.lock().append_as_leader(&[batch], EPOCH).unwrap();
 }
 

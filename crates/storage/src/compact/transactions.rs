@@ -1,0 +1,76 @@
+//! Decides what compaction does with the batches of transactions. Touches no files.
+//!
+//! | batch | round 1 | round 2 | after the delete horizon |
+//! |---|---|---|---|
+//! | aborted records | removed, and replace no key | | |
+//! | committed records | like records outside of transactions | | |
+//! | marker, and its entry in the index | stay while a batch of the transaction is met | entry removed, horizon set | removed |
+//!
+//! # A replica that is away
+//!
+//! A marker outlives the last batch of its transaction by `delete.retention.ms`, as a tombstone outlives its key's
+//! values. A replica or a consumer that has a transaction's records and comes back within that time finds the marker.
+//! One that stays away longer may not: it then takes the producer's next marker for the end of that transaction, or
+//! holds it open. Kafka has the same limit. Such a replica must be emptied before it starts, so that it copies the
+//! whole log. A replica that has none of the transaction's records is never affected.
+
+use std::collections::{BTreeMap, HashSet};
+
+use protocol::records::BatchHeader;
+use types::{Offset, ProducerId, TimestampMs};
+
+use crate::AbortedTransaction;
+
+/// What becomes of a marker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MarkerFate {
+    /// A batch of its transaction was met. It stays, with its entry in the index.
+    Needed,
+    /// Nothing of its transaction is left. It gets a delete horizon if it has none, and loses its entry.
+    Spent,
+    /// It was spent, and its delete horizon has passed. It is removed, unless it is the last batch of its producer or
+    /// of its segment.
+    Expired,
+}
+
+/// Follows the transactions of a log through one pass over its batches, below the last stable offset.
+#[derive(Debug, Clone, Default)]
+pub struct CleanedTransactions {
+    /// First offsets of aborted transactions, by producer and marker.
+    aborted: BTreeMap<(ProducerId, Offset), Offset>,
+    /// Producers with a batch since their last marker.
+    met: HashSet<ProducerId>,
+}
+
+impl CleanedTransactions {
+    /// Sets the aborted transactions that overlap the batches that come next.
+    pub fn set_aborted(&mut self, aborted: impl IntoIterator<Item = AbortedTransaction>) {
+        let by_marker =
+            |it: AbortedTransaction| ((it.producer_id, it.last_offset), it.first_offset);
+        self.aborted = aborted.into_iter().map(by_marker).collect();
+    }
+
+    /// Notes a batch of records, also an empty one. Returns whether it was aborted.
+    pub fn on_batch(&mut self, header: &BatchHeader) -> bool {
+        if !header.is_transactional() {
+            return false;
+        }
+        let id = header.producer_id;
+        self.met.insert(id);
+        let mut later = self
+            .aborted
+            .range((id, header.base_offset)..=(id, Offset::MAX));
+        later
+            .next()
+            .is_some_and(|(_, first_offset)| *first_offset <= header.last_offset())
+    }
+
+    /// Decides on a marker. The pass must have begun at the log's first batch.
+    pub fn on_marker(&mut self, header: &BatchHeader, now_ms: TimestampMs) -> MarkerFate {
+        match header.delete_horizon_ms() {
+            _ if self.met.remove(&header.producer_id) => MarkerFate::Needed,
+            Some(horizon_ms) if horizon_ms <= now_ms => MarkerFate::Expired,
+            _ => MarkerFate::Spent,
+        }
+    }
+}

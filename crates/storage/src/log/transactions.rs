@@ -1,0 +1,74 @@
+//! What a log knows of transactions: who may write, and how far their outcomes are known.
+
+use protocol::records::{ControlRecord, Marker};
+use types::{Offset, ProducerIdAndEpoch, TimestampMs};
+
+use super::{Log, ValidatedBatch};
+use crate::producers::producer_of;
+use crate::{Admission, AppendError, Origin, Standing};
+
+impl Log {
+    /// Where this producer stands. Unless its transaction is open here, its coordinator has to be asked before a
+    /// transactional batch is appended.
+    #[must_use]
+    pub fn standing(&self, producer: ProducerIdAndEpoch) -> Standing {
+        self.producers.standing(producer)
+    }
+
+    /// What [`Log::append_as_leader`] would say to a transactional batch of this producer, apart from its sequence.
+    ///
+    /// # Errors
+    /// [`AppendError::InvalidProducerEpoch`] or [`AppendError::OutsideTransaction`].
+    pub fn check_admission(
+        &self,
+        producer: ProducerIdAndEpoch,
+        admission: Admission,
+    ) -> Result<(), AppendError> {
+        self.producers.check_admission(producer, admission)
+    }
+
+    /// Notes that the coordinator could not be asked about the batch with this first sequence. Later batches of the
+    /// epoch are out of order until that one is appended, a marker comes, or `producer.id.expiration.ms` has passed.
+    pub fn on_unverified(&mut self, producer: ProducerIdAndEpoch, base_sequence: i32) {
+        let now_ms = self.now_ms();
+        self.producers
+            .on_unverified(producer, base_sequence, now_ms);
+    }
+
+    /// End of the records that a `read_committed` consumer may read, for this high watermark. Exclusive.
+    #[must_use]
+    pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
+        self.producers
+            .last_stable_offset(self.log_start_offset, high_watermark)
+    }
+
+    /// When the oldest open transaction began.
+    #[must_use]
+    pub fn oldest_transaction_ms(&self) -> Option<TimestampMs> {
+        self.producers.oldest_transaction_ms()
+    }
+
+    /// Checks the marker of an append, if it has one.
+    pub(super) fn check_markers(&self, batches: &[ValidatedBatch]) -> Result<(), AppendError> {
+        let Some(control) = batches.iter().find(|batch| batch.header().is_control()) else {
+            return Ok(());
+        };
+        let malformed = |reason: String| AppendError::Malformed {
+            offset: self.log_end_offset,
+            reason,
+        };
+        if batches.len() > 1 {
+            return Err(malformed("a control batch must come alone".to_owned()));
+        }
+        let record = control.batch.control_record();
+        let record = record.map_err(|error| malformed(error.to_string()))?;
+        let Some(ControlRecord::EndTxn(end)) = record else {
+            return Ok(());
+        };
+        self.producers.check_marker(Marker {
+            producer: producer_of(control.header()),
+            end,
+            bumps_epoch: control.origin == Origin::Marker { bumps_epoch: true },
+        })
+    }
+}
