@@ -3,13 +3,14 @@
 use std::error::Error;
 use std::path::Path;
 
-const FILES: [&str; 6] = [
+const FILES: [&str; 7] = [
     "raudal/audit/v1/audit.proto",
     "raudal/control/v1/control.proto",
     "raudal/groups/v1/groups.proto",
     "raudal/lag/v1/lag.proto",
     "raudal/quorum/v1/quorum.proto",
     "raudal/replication/v1/replication.proto",
+    "raudal/requests/v1/requests.proto",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

@@ -4,8 +4,12 @@
 //!   broker ── ControllerClient ──┐                        ┌── control service ── controller
 //!                                ├─ Connector ─► Incoming ┤
 //!   voter ─── QuorumClient ──────┤   (TCP or in-process)  ├── quorum service ─── openraft
-//!   leader ── replication::dial ─┘                        └── replication::listen ── follower
+//!   leader ── replication::dial ─┤                        └── replication::listen ─┬─ follower
+//!   broker ── requests::Caller ──┘                                                 └─ requests::Handler
 //! ```
+//!
+//! Replication and the requests of transactions are on the path of records. Each of their streams has a connection of its
+//! own, on which this crate speaks HTTP/2 itself (`docs/adr/0014`). All other calls are made with tonic.
 //!
 //! This crate owns tonic and the services generated from protobuf; it decides nothing. A node that is both broker and
 //! controller reaches its own controller through a pipe within the process. The services are the same, so a single node
@@ -19,13 +23,16 @@ pub mod client;
 mod cluster;
 mod error;
 pub mod groups;
+mod http2;
 mod invalid;
 pub mod lag;
 pub mod proto;
 pub mod replication;
+pub mod requests;
 pub mod server;
 pub mod status;
 pub mod tell_logs;
+mod token;
 pub mod transport;
 
 pub use alter_partitions::{

@@ -37,4 +37,6 @@ generated! {
     quorum = "raudal.quorum.v1",
     /// Copies records from a leader to its followers.
     replication = "raudal.replication.v1",
+    /// Carries Kafka's requests from one broker to another.
+    requests = "raudal.requests.v1",
 }

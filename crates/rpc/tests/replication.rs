@@ -25,6 +25,8 @@ use tonic::Code;
 use tonic::service::Routes;
 use types::{BrokerEpoch, NodeId, Uuid};
 
+#[path = "replication/requests/mod.rs"]
+mod requests;
 #[path = "replication/unaccepted.rs"]
 mod unaccepted;
 

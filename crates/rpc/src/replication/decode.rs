@@ -14,8 +14,8 @@ use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint};
 use tonic::Status;
 
 use super::bounds::is_bounded;
-use super::slices::Slices;
 use super::wire::FRAME_ITEMS_MAX;
+use crate::http2::Slices;
 use crate::proto::replication::v1::leader_item::Item;
 use crate::proto::replication::v1::leader_message::Message;
 use crate::proto::replication::v1::{

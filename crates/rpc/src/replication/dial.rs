@@ -11,10 +11,10 @@ use tonic::{Code, Status};
 
 use super::decode::decode_follower;
 use super::encode::encode;
-use super::http2::Link;
 use super::stream::{Broken, Receiver, Sender};
 use super::values::{FollowerFrame, Hello, LeaderFrame};
 use super::wire::{self as convert, Malformed};
+use crate::http2::{Link, Method};
 use crate::proto::replication::v1 as wire;
 use crate::transport::{Connector, TransportConfig};
 use wire::follower_message::Message as FromFollower;
@@ -55,16 +55,8 @@ pub async fn dial(
     config: &TransportConfig,
     hello: Hello,
 ) -> Result<(FrameSender, AckReceiver), DialError> {
-    let connecting = timeout(config.connect_timeout, connector.connect());
-    let elapsed = |_| DialError::Unreachable(io::ErrorKind::TimedOut.into());
-    let connection = connecting.await.map_err(elapsed)?;
-    let connection = connection.map_err(DialError::Unreachable)?;
-    let link = Arc::new(Link::call(connection, connector.authority(), config));
-    // The task ends by itself, soon after both halves of the stream were dropped.
-    tokio::spawn({
-        let (link, config) = (Arc::clone(&link), config.clone());
-        async move { link.keep(&config).await }
-    });
+    let link = Link::dial(connector, Method::Replicate, config).await;
+    let link = link.map_err(DialError::Unreachable)?;
     let frames = FrameSender::new(Arc::clone(&link), put_frame);
     let acks = AckReceiver::new(Arc::clone(&link), poll_ack);
     put(&link, FromLeader::Hello(convert::hello_to_wire(hello)));

@@ -11,7 +11,7 @@ use prost::Message as _;
 use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, key_len};
 
 use super::decode::field;
-use super::slices::Slices;
+use crate::http2::Slices;
 use crate::proto::replication::v1::leader_item::Item;
 use crate::proto::replication::v1::leader_message::Message;
 use crate::proto::replication::v1::{Append, LeaderFrame, LeaderItem, LeaderMessage};

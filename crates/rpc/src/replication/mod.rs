@@ -12,28 +12,24 @@
 //! what they mean. A stream ends when either side drops its halves, when its connection breaks, or when the peer stops
 //! answering HTTP/2 pings.
 //!
-//! The stream is a normal gRPC call, but not made with tonic: see `http2`.
+//! The stream is a normal gRPC call, but not made with tonic: see `crate::http2`.
 
 mod bounds;
 mod decode;
 mod dial;
 mod encode;
-mod http2;
-mod messages;
 mod service;
-mod slices;
 mod stream;
-mod token;
 mod unaccepted;
 mod values;
 mod wire;
 
+pub use crate::token::Token;
 pub use ::replication::{
     Acked, Lane, Offsets, Position, Reconcile, RefusalReason, Stock, ToLeader,
 };
 pub use dial::{AckReceiver, DialError, FrameSender, dial};
 pub use service::{AckSender, FrameReceiver, Incoming, Listener, listen};
 pub use stream::{Broken, Closed, Permit, Receiver, Sender};
-pub use token::Token;
 pub use values::{FollowerFrame, Hello, LeaderFrame, ToFollower, Welcome};
 pub use wire::{FRAME_ITEMS_MAX, MISSING_MAX, Malformed};

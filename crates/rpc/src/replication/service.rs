@@ -1,7 +1,9 @@
-//! The follower's end of a stream. Connections that open a replication stream are separated from all others.
+//! The follower's end of a stream. Connections that open a replication stream, or a stream of requests, are separated
+//! from all others.
 //!
 //! ```text
 //!   transport::Incoming ─► detect ─┬─ Replicate ─► Hello ─► Incoming ─► accept | refuse
+//!                                  ├─ Exchange ──► Hello ─► requests::Handler
 //!                                  └─ anything else ─► transport::Incoming, for tonic's server
 //! ```
 //!
@@ -14,7 +16,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use prost::Message as _;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -23,12 +24,13 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::decode::decode;
-use super::http2::{Detected, Link, detect};
 use super::stream::{Broken, Receiver, Sender};
 use super::unaccepted::{Eviction, Unaccepted};
 use super::values::{FollowerFrame, Hello, LeaderFrame, Welcome};
 use super::wire::{self as convert, Malformed};
+use crate::http2::{Detected, Link, Method, detect};
 use crate::proto::replication::v1 as wire;
+use crate::requests::{Admitted, Callee, Handler};
 use crate::transport::{self, Connection, IncomingSender, TransportConfig};
 use wire::follower_message::Message as FromFollower;
 use wire::leader_message::Message as FromLeader;
@@ -53,8 +55,22 @@ pub type AckSender = Sender<FollowerFrame>;
 pub struct Listener {
     connections: transport::Incoming,
     config: Arc<TransportConfig>,
+    destinations: Destinations,
+}
+
+/// Where a connection goes, depending on its first call.
+#[derive(Clone, Debug)]
+struct Destinations {
     sessions: mpsc::Sender<Incoming>,
+    callee: Option<Arc<Callee>>,
     others: Others,
+}
+
+/// A call whose `Hello` has arrived.
+enum Opened {
+    /// The channel closes if the call is refused.
+    Replication(oneshot::Receiver<()>),
+    Requests(Admitted),
 }
 
 /// Passes connections on to tonic's server.
@@ -82,15 +98,25 @@ pub fn listen(
     let listener = Listener {
         connections,
         config: Arc::new(config.clone()),
-        sessions,
-        others,
+        destinations: Destinations {
+            sessions,
+            callee: None,
+            others,
+        },
     };
     (listener, receiver, rest)
 }
 
 impl Listener {
+    /// Passes the [requests](crate::requests) of other brokers to `handler`. Without one, their calls are refused.
+    #[must_use]
+    pub fn serving(mut self, handler: Arc<dyn Handler>) -> Self {
+        self.destinations.callee = Some(Arc::new(Callee::new(handler)));
+        self
+    }
+
     /// Accepts connections until `stop`, then waits until the sessions are over. The owners of the sessions must watch
-    /// the same signal.
+    /// the same signal. Streams of requests end with it.
     ///
     /// # Cancel safety
     /// Dropping the future breaks the sessions.
@@ -109,9 +135,14 @@ impl Listener {
             };
             match connection {
                 Some(Ok(connection)) => {
-                    let (config, sessions) = (Arc::clone(&self.config), self.sessions.clone());
-                    let (others, eviction) = (self.others.clone(), unaccepted.admit());
-                    tasks.spawn(serve(connection, config, sessions, others, eviction));
+                    let (config, to) = (Arc::clone(&self.config), self.destinations.clone());
+                    tasks.spawn(serve(
+                        connection,
+                        config,
+                        to,
+                        unaccepted.admit(),
+                        stop.clone(),
+                    ));
                 }
                 // The connection broke before it was accepted.
                 Some(Err(error)) => tracing::debug!(%error, "a connection is not accepted"),
@@ -145,23 +176,34 @@ impl Others {
 async fn serve(
     connection: Connection,
     config: Arc<TransportConfig>,
-    sessions: mpsc::Sender<Incoming>,
-    others: Others,
+    to: Destinations,
     mut eviction: Eviction,
+    stop: CancellationToken,
 ) {
     let needs_token = connection.carries_only_replication();
     let detected = tokio::select! {
         detected = detect(connection, &config) => detected,
         _evicted = &mut eviction => return,
     };
-    let link: Arc<Link> = match detected {
-        Detected::Replicate(link) => Arc::from(link),
-        Detected::Other(connection) => return others.take(connection),
+    let (method, link) = match detected {
+        Detected::Own(method, link) => (method, Arc::<Link>::from(link)),
+        Detected::Other(connection) => return to.others.take(connection),
+    };
+    let opening = async {
+        match (method, &to.callee) {
+            (Method::Replicate, _) => open(&link, &to.sessions, needs_token)
+                .await
+                .map(Opened::Replication),
+            (Method::Exchange, Some(callee)) => {
+                callee.admit(&link, &stop).await.map(Opened::Requests)
+            }
+            (Method::Exchange, None) => Err(Status::unimplemented("no requests are served here")),
+        }
     };
     let mut keeping = pin!(link.keep(&config));
     let opened = tokio::select! {
         biased;
-        opened = timeout(HELLO_TIMEOUT, open(&link, &sessions, needs_token)) => opened,
+        opened = timeout(HELLO_TIMEOUT, opening) => opened,
         () = &mut keeping => return,
         _evicted = &mut eviction => return,
     };
@@ -169,7 +211,12 @@ async fn serve(
     let is_accepted = match opened.unwrap_or_else(late) {
         // The receiver of sessions decides at once. The connection is not evicted meanwhile, because an accepted call
         // needs its keeper.
-        Ok(accepted) => accepted.await.is_ok(),
+        Ok(Opened::Replication(accepted)) => accepted.await.is_ok(),
+        Ok(Opened::Requests(admitted)) => {
+            drop(eviction);
+            tokio::join!(biased; keeping, admitted.serve(&link));
+            return;
+        }
         Err(status) => {
             link.refuse(&status);
             false
@@ -263,12 +310,8 @@ impl Drop for Incoming {
 }
 
 fn put(link: &Link, message: FromFollower) {
-    let message = wire::FollowerMessage {
+    link.send_copied(&wire::FollowerMessage {
         message: Some(message),
-    };
-    let len = message.encoded_len();
-    link.send(len, |out| {
-        out.write_exactly(len, |out| message.encode_raw(out));
     });
 }
 

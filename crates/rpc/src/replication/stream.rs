@@ -7,8 +7,8 @@ use std::task::{Context, Poll};
 
 use tonic::{Code, Status};
 
-use super::http2::Link;
 use super::wire::Malformed;
+use crate::http2::Link;
 
 /// The stream has ended. Its receiving half returns the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -5,7 +5,7 @@ use ::replication::{Lane, ToLeader};
 use bytes::Bytes;
 use types::{BrokerEpoch, NodeId};
 
-use super::token::Token;
+use crate::token::Token;
 
 /// Identifies the leader that opens a stream, and the follower that it expects.
 #[derive(Clone, Debug, PartialEq, Eq)]

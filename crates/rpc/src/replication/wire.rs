@@ -7,10 +7,10 @@ use ::replication::{Acked, Lane, Offsets, Position, Reconcile, RefusalReason, St
 use bytes::Bytes;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicId, Uuid};
 
-use super::token::Token;
 use super::values::{FollowerFrame, Hello, LeaderFrame, ToFollower};
 use crate::client::uuid_to_wire;
 use crate::proto::replication::v1 as wire;
+use crate::token::Token;
 use wire::follower_item::Item as FollowerItem;
 use wire::leader_item::Item as LeaderItem;
 use wire::refused::Reason;

@@ -89,8 +89,8 @@ impl Connection {
         self
     }
 
-    /// Refuses everything but replication by leaders with a token, for a listener on which brokers do not expect each
-    /// other.
+    /// Refuses everything but replication and requests by brokers with a token, for a listener on which brokers do not
+    /// expect each other.
     #[must_use]
     pub const fn only_for_replication(mut self) -> Self {
         self.carries_only_replication = true;

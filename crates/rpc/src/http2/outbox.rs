@@ -3,7 +3,7 @@
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 
 use super::frame::{FRAME_BYTES_DEFAULT, HEADER_BYTES, Header, STREAM, WINDOW_BYTES_DEFAULT, kind};
-use crate::replication::slices::Slices;
+use super::slices::Slices;
 
 /// Size of a message's prefix: a flag (0: not compressed) and the length.
 const PREFIX_BYTES: usize = 5;

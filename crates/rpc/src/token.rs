@@ -1,4 +1,4 @@
-//! The secret with which a leader opens a stream. It comes from the metadata log, which clients cannot read.
+//! The secret with which a broker opens a stream to another. It comes from the metadata log, which clients cannot read.
 
 use std::fmt;
 use std::hint::black_box;

@@ -1,4 +1,4 @@
-//! Recognises by a client's first frames whether it opens a replication stream. All other calls are served by tonic,
+//! Recognises by a client's first frames whether it opens a call of [`Method`]. All other calls are served by tonic,
 //! which gets the connection with its first bytes put back.
 
 use std::time::Duration;
@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::call::{Call, UNACCEPTED_BYTES_MAX};
 use super::frame::{HEADER_BYTES, Header, PREFACE, kind};
-use super::headers::is_replicate;
+use super::headers::Method;
 use super::link::Link;
 use crate::transport::{Connection, TransportConfig};
 
@@ -19,55 +19,55 @@ const DETECTION_MAX: Duration = Duration::from_secs(1);
 const DETECTION_BYTES_MAX: usize = UNACCEPTED_BYTES_MAX;
 
 /// The purpose of a connection.
-pub(in crate::replication) enum Detected {
-    /// It opens a replication stream. The call is neither accepted nor refused yet.
-    Replicate(Box<Link>),
+pub(crate) enum Detected {
+    /// It opens this call, which is neither accepted nor refused yet.
+    Own(Method, Box<Link>),
     /// Any other call.
     Other(Connection),
 }
 
 /// Reads until the client's purpose is known.
-pub(in crate::replication) async fn detect(
-    mut connection: Connection,
-    config: &TransportConfig,
-) -> Detected {
+pub(crate) async fn detect(mut connection: Connection, config: &TransportConfig) -> Detected {
     let mut read = BytesMut::new();
     let reading = async {
         loop {
-            match is_replicate_call(&read) {
+            match first_call(&read) {
                 Some(answer) => return answer,
-                None if read.len() > DETECTION_BYTES_MAX => return false,
+                None if read.len() > DETECTION_BYTES_MAX => return None,
                 None => {}
             }
             if !matches!(connection.read_buf(&mut read).await, Ok(1..)) {
-                return false;
+                return None;
             }
         }
     };
-    if timeout(DETECTION_MAX, reading).await.unwrap_or(false) {
+    if let Ok(Some(method)) = timeout(DETECTION_MAX, reading).await {
         read.advance(PREFACE.len());
-        Detected::Replicate(Box::new(Link::new(Call::server(config), connection, read)))
+        Detected::Own(
+            method,
+            Box::new(Link::new(Call::server(config), connection, read)),
+        )
     } else {
         Detected::Other(connection.put_back(read.freeze()))
     }
 }
 
-/// Whether the first call opens a replication stream; `None` while that is unknown.
-fn is_replicate_call(read: &[u8]) -> Option<bool> {
+/// The method of the first call, or `Some(None)` if it is for tonic; `None` while that is unknown.
+fn first_call(read: &[u8]) -> Option<Option<Method>> {
     let seen = read.len().min(PREFACE.len());
     if read[..seen] != PREFACE[..seen] {
-        return Some(false);
+        return Some(None);
     }
     let mut rest = read.get(PREFACE.len()..)?;
     loop {
         let header = Header::parse(rest)?;
         if header.len > DETECTION_BYTES_MAX {
-            return Some(false);
+            return Some(None);
         }
         let (frame, behind) = rest.split_at_checked(HEADER_BYTES + header.len)?;
         match header.kind {
-            kind::HEADERS => return Some(is_replicate(frame)),
-            kind::DATA => return Some(false),
+            kind::HEADERS => return Some(Method::of(frame)),
+            kind::DATA => return Some(None),
             _ => rest = behind,
         }
     }
@@ -79,21 +79,21 @@ mod tests {
 
     #[test]
     fn a_replicate_call_is_recognised_as_soon_as_its_headers_have_arrived() {
-        let mut call = Call::client("kafka-1:9092", &TransportConfig::bulk());
+        let mut call = Call::client(Method::Replicate, "kafka-1:9092", &TransportConfig::bulk());
         let frames = call.outbox.frames();
         let all = frames.copy_to_bytes(frames.remaining());
         for len in 0..all.len() {
-            assert_eq!(is_replicate_call(&all[..len]), None, "{len}");
+            assert_eq!(first_call(&all[..len]), None, "{len}");
         }
-        assert_eq!(is_replicate_call(&all), Some(true));
+        assert_eq!(first_call(&all), Some(Some(Method::Replicate)));
     }
 
     #[test]
-    fn bytes_that_are_no_replicate_call_are_left_to_other_handlers() {
-        assert_eq!(is_replicate_call(b"PRI * HTTP/1"), Some(false));
+    fn bytes_that_are_no_such_call_are_left_to_other_handlers() {
+        assert_eq!(first_call(b"PRI * HTTP/1"), Some(None));
         let data = [PREFACE.as_slice(), &[0; HEADER_BYTES]].concat();
-        assert_eq!(is_replicate_call(&data), Some(false));
+        assert_eq!(first_call(&data), Some(None));
         let huge = [PREFACE.as_slice(), &[0xff; HEADER_BYTES]].concat();
-        assert_eq!(is_replicate_call(&huge), Some(false));
+        assert_eq!(first_call(&huge), Some(None));
     }
 }

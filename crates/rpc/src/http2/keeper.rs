@@ -23,7 +23,7 @@ impl Link {
     ///
     /// # Cancel safety
     /// If the future is dropped, the connection closes together with the last half.
-    pub(in crate::replication) async fn keep(&self, config: &TransportConfig) {
+    pub(crate) async fn keep(&self, config: &TransportConfig) {
         let mut timer = pin!(sleep_until(Instant::now() + config.keepalive_interval));
         let mut pinged_at = None;
         poll_fn(|cx| self.poll_keep(cx, timer.as_mut(), &mut pinged_at, config)).await;

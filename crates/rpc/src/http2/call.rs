@@ -6,10 +6,10 @@ use bytes::{Buf as _, BytesMut};
 use tonic::{Code, Status};
 
 use super::frame::{self, CONNECTION, HEADER_BYTES, Header, STREAM, flag, kind, setting};
-use super::headers;
+use super::headers::{self, Method};
+use super::messages::Messages;
 use super::outbox::Outbox;
-use crate::replication::messages::Messages;
-use crate::replication::slices::Slices;
+use super::slices::Slices;
 use crate::transport::TransportConfig;
 
 /// Bytes that a client may send before its call is accepted: enough for a `Hello` and control frames.
@@ -30,7 +30,7 @@ const UNACCEPTED_ANSWERS_MAX: usize = 100;
 
 /// The end of the call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::replication) enum Role {
+enum Role {
     /// The client has opened the call.
     Client,
     /// The server answers it.
@@ -66,9 +66,9 @@ pub(super) struct Call {
 
 impl Call {
     /// Begins the connection and the call, to the server at this `host:port`.
-    pub(super) fn client(authority: &str, config: &TransportConfig) -> Self {
+    pub(super) fn client(method: Method, authority: &str, config: &TransportConfig) -> Self {
         let mut call = Self::new(Role::Client, config);
-        let block = headers::request(authority);
+        let block = headers::request(method, authority);
         call.outbox
             .control(|out| put_headers(out, flag::END_HEADERS, &block));
         call
@@ -158,6 +158,11 @@ impl Call {
         self.is_accepted
     }
 
+    /// Lowers the limit for the messages that follow [`accept`](Self::accept).
+    pub(super) fn limit_messages(&mut self, bytes_max: usize) {
+        self.message_bytes_max = self.message_bytes_max.min(bytes_max);
+    }
+
     /// Accepts the call. This is the server's first answer.
     pub(super) fn accept(&mut self) {
         self.is_accepted = true;
@@ -174,12 +179,12 @@ impl Call {
         self.outbox.finish(last_headers(&block));
     }
 
-    /// Ends this side of the stream after everything else was sent.
-    pub(super) fn finish(&mut self) {
+    /// Ends this side of the stream after everything else was sent. Only a server sends the status.
+    pub(super) fn finish(&mut self, status: &Status) {
         let mut end = BytesMut::new();
         match self.role {
             Role::Client => Header::new(0, kind::DATA, flag::END_STREAM, STREAM).put(&mut end),
-            Role::Server => end = last_headers(&headers::trailers(&Status::new(Code::Ok, ""))),
+            Role::Server => end = last_headers(&headers::trailers(status)),
         }
         self.outbox.finish(end);
     }
@@ -428,7 +433,7 @@ mod tests {
         assert_eq!(header.kind, kind::SETTINGS);
         let mut settings = frame::settings(&server[HEADER_BYTES..][..header.len]);
         assert!(settings.any(|it| it == (setting::MAX_CONCURRENT_STREAMS, 1)));
-        let client = first(Call::client("kafka-2:9094", &config));
+        let client = first(Call::client(Method::Replicate, "kafka-2:9094", &config));
         assert!(client.windows(12).any(|it| it == b"kafka-2:9094"));
     }
 
@@ -466,7 +471,7 @@ mod tests {
 
     #[test]
     fn a_ping_of_another_size_is_not_answered() {
-        let mut call = Call::client("kafka-1:9092", &TransportConfig::bulk());
+        let mut call = Call::client(Method::Replicate, "kafka-1:9092", &TransportConfig::bulk());
         let mut bytes = BytesMut::new();
         frame::put(&mut bytes, kind::PING, 0, CONNECTION, &[7; 4000]);
         assert!(call.on_bytes(&mut bytes).is_err());

@@ -16,7 +16,11 @@ mod frame;
 mod headers;
 mod keeper;
 mod link;
+mod messages;
 mod outbox;
+mod slices;
 
-pub(super) use detect::{Detected, detect};
-pub(super) use link::Link;
+pub(crate) use detect::{Detected, detect};
+pub(crate) use headers::Method;
+pub(crate) use link::Link;
+pub(crate) use slices::Slices;

@@ -9,15 +9,48 @@ use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 const FIELD_BYTES_MAX: usize = 8 << 10;
 const FIELDS_MAX: usize = 64;
 
-/// Where the call goes.
-const REPLICATE: &str = "/raudal.replication.v1.Replication/Replicate";
+/// The calls that have a connection of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Method {
+    /// `Replicate` of `replication.proto`.
+    Replicate,
+    /// `Exchange` of `requests.proto`.
+    Exchange,
+}
 
-/// `REPLICATE` in the Huffman code of RFC 7541. A client writes the path of its first call either this way or in plain
-/// text, because the tables for shorter forms are still empty.
-const REPLICATE_SHORT: &[u8] = &[
-    0x62, 0xc1, 0xdb, 0x20, 0xe8, 0x5e, 0xc2, 0xd7, 0x41, 0x88, 0x34, 0x98, 0xf5, 0x2f, 0xdc, 0x2b,
-    0xed, 0x2d, 0x74, 0x18, 0x83, 0x49, 0x8f, 0x53, 0x1b, 0x4b, 0x5d, 0x06, 0x20, 0xd2, 0x5f,
-];
+impl Method {
+    const ALL: [Self; 2] = [Self::Replicate, Self::Exchange];
+
+    /// The call that a client's headers open; `None` for any other call.
+    pub(super) fn of(block: &[u8]) -> Option<Self> {
+        let has = |path: &[u8]| block.windows(path.len()).any(|window| window == path);
+        let mut all = Self::ALL.into_iter();
+        all.find(|method| has(method.path()) || has(method.short_path()))
+    }
+
+    const fn path(self) -> &'static [u8] {
+        match self {
+            Self::Replicate => b"/raudal.replication.v1.Replication/Replicate",
+            Self::Exchange => b"/raudal.requests.v1.Requests/Exchange",
+        }
+    }
+
+    /// The path in the Huffman code of RFC 7541. A client writes the path of its first call either this way or in plain
+    /// text, because the tables for shorter forms are still empty.
+    const fn short_path(self) -> &'static [u8] {
+        match self {
+            Self::Replicate => &[
+                0x62, 0xc1, 0xdb, 0x20, 0xe8, 0x5e, 0xc2, 0xd7, 0x41, 0x88, 0x34, 0x98, 0xf5, 0x2f,
+                0xdc, 0x2b, 0xed, 0x2d, 0x74, 0x18, 0x83, 0x49, 0x8f, 0x53, 0x1b, 0x4b, 0x5d, 0x06,
+                0x20, 0xd2, 0x5f,
+            ],
+            Self::Exchange => &[
+                0x62, 0xc1, 0xdb, 0x20, 0xe8, 0x5e, 0xc2, 0xf6, 0xb4, 0xa8, 0x4a, 0x17, 0xee, 0x15,
+                0xf6, 0x97, 0xb5, 0xa5, 0x42, 0x50, 0xc6, 0x0f, 0x24, 0x9c, 0x75, 0x4c, 0x5f,
+            ],
+        }
+    }
+}
 
 /// Entries of HPACK's static table.
 mod table {
@@ -32,12 +65,12 @@ mod table {
 const INDEXED: u8 = 0x80;
 
 /// The headers of a call to the server at this `host:port`, by which a proxy on the way may find it.
-pub(super) fn request(authority: &str) -> BytesMut {
+pub(super) fn request(method: Method, authority: &str) -> BytesMut {
     let mut out = BytesMut::new();
     out.put_u8(INDEXED | table::POST);
     out.put_u8(INDEXED | table::HTTP);
     out.put_u8(table::PATH);
-    string(&mut out, REPLICATE.as_bytes());
+    string(&mut out, method.path());
     out.put_u8(table::AUTHORITY);
     string(&mut out, authority.as_bytes());
     field(&mut out, "te", b"trailers");
@@ -91,12 +124,6 @@ fn integer(out: &mut BytesMut, bits: u8, value: usize) {
         rest >>= 7;
     }
     out.put_uint(rest as u64, 1);
-}
-
-/// Whether a client's headers open a replication stream.
-pub(super) fn is_replicate(block: &[u8]) -> bool {
-    let has = |path: &[u8]| block.windows(path.len()).any(|window| window == path);
-    has(REPLICATE.as_bytes()) || has(REPLICATE_SHORT)
 }
 
 /// The status in the headers or trailers of an answer; `None` if they have none. If another implementation has written
@@ -197,9 +224,11 @@ mod tests {
     }
 
     #[test]
-    fn only_replicate_calls_are_recognised() {
-        assert!(is_replicate(&request("kafka-1:9092")));
-        assert!(!is_replicate(&response()));
+    fn only_calls_with_a_connection_of_their_own_are_recognised() {
+        for method in Method::ALL {
+            assert_eq!(Method::of(&request(method, "kafka-1:9092")), Some(method));
+        }
+        assert_eq!(Method::of(&response()), None);
     }
 
     #[test]

@@ -3,18 +3,21 @@
 //! The receiver reads from the socket itself, and the sender writes to it at once, so a message normally passes no
 //! other task. The keeper is woken when the socket is full, and when the peer has been silent for a while.
 
+use std::io;
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Buf as _, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use super::call::{Call, UNACCEPTED_BYTES_MAX};
-use crate::replication::slices::Slices;
-use crate::transport::{Connection, TransportConfig};
+use super::headers::Method;
+use super::slices::Slices;
+use crate::transport::{Connection, Connector, TransportConfig};
 
 /// Size of the buffer for one read.
 const READ_BYTES: usize = 256 << 10;
@@ -23,7 +26,7 @@ const READ_BYTES_MIN: usize = 16 << 10;
 
 /// One end of a call. It is locked for moments only, and nothing waits while it is locked.
 #[derive(Debug)]
-pub(in crate::replication) struct Link {
+pub(crate) struct Link {
     pub(super) state: Mutex<State>,
 }
 
@@ -68,20 +71,32 @@ impl Link {
         }
     }
 
-    /// Opens the call on a new connection to the server at this `host:port`.
-    pub(in crate::replication) fn call(
-        connection: Connection,
-        authority: &str,
+    /// Connects and opens the call. The keeper gets a task, which ends soon after both halves have left.
+    ///
+    /// # Errors
+    /// There is no connection within `connect_timeout`.
+    ///
+    /// # Cancel safety
+    /// Dropping the call closes its connection.
+    pub(crate) async fn dial(
+        connector: &Connector,
+        method: Method,
         config: &TransportConfig,
-    ) -> Self {
-        Self::new(Call::client(authority, config), connection, BytesMut::new())
+    ) -> io::Result<Arc<Self>> {
+        let connection = timeout(config.connect_timeout, connector.connect()).await;
+        let connection = connection.map_err(|_elapsed| io::ErrorKind::TimedOut)??;
+        let call = Call::client(method, connector.authority(), config);
+        let link = Arc::new(Self::new(call, connection, BytesMut::new()));
+        let (kept, config) = (Arc::clone(&link), config.clone());
+        tokio::spawn(async move { kept.keep(&config).await });
+        Ok(link)
     }
 
     /// The next message; `None` after the last one.
     ///
     /// # Errors
     /// The reason why the call has ended. Do not call it again.
-    pub(in crate::replication) fn poll_next<T, E: Into<Status>>(
+    pub(crate) fn poll_next<T, E: Into<Status>>(
         &self,
         cx: &mut Context<'_>,
         decode: fn(&mut Slices, usize) -> Result<T, E>,
@@ -98,7 +113,7 @@ impl Link {
 
     /// Ready when the socket has taken everything. The caller packs its next frame only then, so that the frame has
     /// everything that has accumulated. An error says that the call has ended.
-    pub(in crate::replication) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<Result<(), ()>> {
+    pub(crate) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<Result<(), ()>> {
         let mut state = self.state.lock();
         loop {
             if state.is_broken || state.call.end().is_some() {
@@ -118,21 +133,34 @@ impl Link {
     }
 
     /// Sends a message of `len` bytes.
-    pub(in crate::replication) fn send(&self, len: usize, write: impl FnOnce(&mut Slices)) {
+    pub(crate) fn send(&self, len: usize, write: impl FnOnce(&mut Slices)) {
         let mut state = self.state.lock();
         state.call.outbox.message(len, write);
         state.flush();
     }
 
+    /// Sends a message, and copies all of its bytes to do so.
+    pub(crate) fn send_copied(&self, message: &impl prost::Message) {
+        let len = message.encoded_len();
+        self.send(len, |out| {
+            out.write_exactly(len, |out| message.encode_raw(out));
+        });
+    }
+
+    /// Lowers the limit for a client's messages. Call it before [`accept`](Self::accept).
+    pub(crate) fn limit_messages(&self, bytes_max: usize) {
+        self.state.lock().call.limit_messages(bytes_max);
+    }
+
     /// Accepts a client's call. Its connection no longer counts for the listener's limits.
-    pub(in crate::replication) fn accept(&self) {
+    pub(crate) fn accept(&self) {
         let mut state = self.state.lock();
         state.call.accept();
         state.connection.release();
     }
 
     /// Refuses a client's call. Use it instead of [`accept`](Self::accept), and send nothing after it.
-    pub(in crate::replication) fn refuse(&self, status: &Status) {
+    pub(crate) fn refuse(&self, status: &Status) {
         let mut state = self.state.lock();
         state.call.refuse(status);
         state.halves_count = 0;
@@ -141,13 +169,20 @@ impl Link {
     }
 
     /// Ends the sending half.
-    pub(in crate::replication) fn finish(&self) {
-        self.state.lock().call.finish();
+    pub(crate) fn finish(&self) {
+        self.state.lock().call.finish(&Status::ok(""));
+        self.leave();
+    }
+
+    /// Ends both halves, for a task that is both sender and receiver. Only a server sends the status.
+    pub(crate) fn close(&self, status: &Status) {
+        self.state.lock().call.finish(status);
+        self.leave();
         self.leave();
     }
 
     /// Called when one of the halves is dropped.
-    pub(in crate::replication) fn leave(&self) {
+    pub(crate) fn leave(&self) {
         let mut state = self.state.lock();
         state.flush();
         state.halves_count = state.halves_count.saturating_sub(1);

@@ -12,7 +12,7 @@ const SLICE_BYTES_MIN: usize = 16 << 10;
 
 /// A queue of bytes. No slice in it is empty.
 #[derive(Debug, Default)]
-pub(super) struct Slices {
+pub(crate) struct Slices {
     slices: VecDeque<Bytes>,
     /// Small slices that were copied together. They come after the others.
     copied: BytesMut,
@@ -20,7 +20,7 @@ pub(super) struct Slices {
 }
 
 impl Slices {
-    pub(super) fn push(&mut self, slice: Bytes) {
+    pub(crate) fn push(&mut self, slice: Bytes) {
         if slice.is_empty() {
             return;
         }
@@ -34,7 +34,7 @@ impl Slices {
     }
 
     /// Appends a slice without copying it. It must not be empty.
-    pub(super) fn push_as_it_is(&mut self, slice: Bytes) {
+    pub(crate) fn push_as_it_is(&mut self, slice: Bytes) {
         self.len += slice.len();
         if !self.copied.is_empty() {
             self.slices.push_back(self.copied.split().freeze());
@@ -43,7 +43,7 @@ impl Slices {
     }
 
     /// Appends exactly `len` bytes.
-    pub(super) fn write_exactly(&mut self, len: usize, write: impl FnOnce(&mut &mut [u8])) {
+    pub(crate) fn write_exactly(&mut self, len: usize, write: impl FnOnce(&mut &mut [u8])) {
         let before = self.copied.len();
         self.copied.resize(before + len, 0);
         let mut room = &mut self.copied[before..];
@@ -53,7 +53,7 @@ impl Slices {
     }
 
     /// Removes `len` bytes if they are in one slice.
-    pub(super) fn take_whole(&mut self, len: usize) -> Option<Bytes> {
+    pub(crate) fn take_whole(&mut self, len: usize) -> Option<Bytes> {
         let whole = match self.slices.front_mut() {
             Some(first) if first.len() > len => first.split_to(len),
             Some(first) if first.len() == len => self.slices.pop_front()?,
@@ -65,14 +65,14 @@ impl Slices {
     }
 
     /// Appends bytes. `write` must not remove any.
-    pub(super) fn write(&mut self, write: impl FnOnce(&mut BytesMut)) {
+    pub(crate) fn write(&mut self, write: impl FnOnce(&mut BytesMut)) {
         let before = self.copied.len();
         write(&mut self.copied);
         self.len += self.copied.len() - before;
     }
 
     /// Removes `len` bytes without copying them. Returns `None` and removes nothing if there are fewer.
-    pub(super) fn take_pieces(&mut self, mut len: usize, pieces: &mut Vec<Bytes>) -> Option<()> {
+    pub(crate) fn take_pieces(&mut self, mut len: usize, pieces: &mut Vec<Bytes>) -> Option<()> {
         if len > self.len {
             return None;
         }

@@ -1,0 +1,254 @@
+//! The answering end: admits a stream, passes its requests to the handler, and sends the responses as they come.
+
+use std::fmt;
+use std::future::{pending, poll_fn};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use bytes::Bytes;
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use tokio_util::sync::CancellationToken;
+use tonic::Status;
+use types::{BrokerEpoch, NodeId};
+
+use super::newest::{Newest, Rank, Turn};
+use super::values::{BODY_BYTES_MAX, Handler, IN_FLIGHT_MAX, Request, Response};
+use super::wire::{
+    self, Answer, CalleeMessage, Failure, Hello, MESSAGE_BYTES_MAX, Received, Welcome, item_bytes,
+};
+use crate::http2::Link;
+use crate::token::Token;
+
+/// Bytes of the requests of one stream that may be in progress.
+const IN_PROGRESS_BYTES_MAX: usize = 128 << 20;
+/// While this many bytes of answers wait for the socket, no request is read and no response is polled. The largest body
+/// still fits into the message after them.
+const UNSENT_BYTES_MAX: usize = 1 << 20;
+
+/// What the streams of one listener share.
+pub(crate) struct Callee {
+    handler: Arc<dyn Handler>,
+    newest: Newest,
+}
+
+/// A stream that has shown the token, and is the only one of its node.
+pub(crate) struct Admitted {
+    handler: Arc<dyn Handler>,
+    turn: Turn,
+}
+
+impl Callee {
+    pub(crate) fn new(handler: Arc<dyn Handler>) -> Self {
+        Self {
+            handler,
+            newest: Newest::default(),
+        }
+    }
+
+    /// Reads the `Hello`, and waits until the node's older stream has ended.
+    ///
+    /// # Errors
+    /// The status with which to refuse the call.
+    pub(crate) async fn admit(
+        &self,
+        link: &Link,
+        stop: &CancellationToken,
+    ) -> Result<Admitted, Status> {
+        let no_hello =
+            || Status::invalid_argument("the first message is a hello, and nothing else");
+        let first = poll_fn(|cx| link.poll_next(cx, Received::take)).await?;
+        let first = first.filter(|first| first.items::<wire::Request>().next().is_none());
+        let hello: Hello = first
+            .ok_or_else(no_hello)?
+            .greeting()?
+            .ok_or_else(no_hello)?;
+        let token = hello.token[..].try_into().map(Token::from_bytes);
+        if !token.is_ok_and(|token| self.handler.admits(token)) {
+            return Err(Status::failed_precondition(
+                "the token is not this broker's",
+            ));
+        }
+        if hello.node_id < 0 || hello.broker_epoch < 0 {
+            return Err(Status::invalid_argument(
+                "a negative node id or broker epoch",
+            ));
+        }
+        let rank = Rank {
+            broker_epoch: BrokerEpoch(hello.broker_epoch),
+            dial_number: hello.dial_number,
+        };
+        let turn = self
+            .newest
+            .take_turn(NodeId(hello.node_id), rank, stop)
+            .await?;
+        let handler = Arc::clone(&self.handler);
+        Ok(Admitted { handler, turn })
+    }
+}
+
+impl fmt::Debug for Callee {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Callee").finish_non_exhaustive()
+    }
+}
+
+impl Admitted {
+    /// Accepts the call and serves it until it ends. The link's keeper has to run meanwhile.
+    pub(crate) async fn serve(self, link: &Link) {
+        link.limit_messages(MESSAGE_BYTES_MAX);
+        link.accept();
+        link.send_copied(&CalleeMessage {
+            welcome: Some(Welcome {}),
+            answers: Vec::new(),
+        });
+        // Dropped before `self`, so that no response outlives the turn.
+        let mut serving = Serving::new(link, &*self.handler);
+        let status = tokio::select! {
+            biased;
+            status = self.turn.ended() => status,
+            served = poll_fn(|cx| serving.poll(cx)) => served.err().unwrap_or_else(|| Status::ok("")),
+        };
+        tracing::debug!(%status, "a stream of requests has ended");
+        link.close(&status);
+    }
+}
+
+/// The requests of one stream, from their arrival until their answers are sent.
+struct Serving<'a> {
+    link: &'a Link,
+    handler: &'a dyn Handler,
+    /// Has one more future than there are requests, which never ends. The set wakes its task whenever it has polled all of
+    /// its futures, which would cost a wakeup for every request that is alone.
+    in_progress: FuturesUnordered<InProgress>,
+    in_progress_bytes: usize,
+    unsent: CalleeMessage,
+    unsent_bytes: usize,
+}
+
+struct InProgress {
+    id: u64,
+    request_bytes: usize,
+    response: Response,
+}
+
+impl Future for InProgress {
+    /// The id, the size of the request, and the response.
+    type Output = (u64, usize, Option<Bytes>);
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let body = ready!(self.response.as_mut().poll(cx));
+        Poll::Ready((self.id, self.request_bytes, body))
+    }
+}
+
+impl<'a> Serving<'a> {
+    fn new(link: &'a Link, handler: &'a dyn Handler) -> Self {
+        let endless = InProgress {
+            id: 0,
+            request_bytes: 0,
+            response: Box::pin(pending()),
+        };
+        Self {
+            link,
+            handler,
+            in_progress: [endless].into_iter().collect(),
+            in_progress_bytes: 0,
+            unsent: CalleeMessage::default(),
+            unsent_bytes: 0,
+        }
+    }
+
+    /// Ready when the stream has ended.
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Status>> {
+        loop {
+            self.collect_responses(cx);
+            let is_full = self.is_full();
+            if !is_full && let Poll::Ready(message) = self.link.poll_next(cx, Received::take)? {
+                let Some(message) = message else {
+                    return Poll::Ready(Ok(()));
+                };
+                self.on_requests(&message)?;
+                continue;
+            }
+            if self.unsent.answers.is_empty() {
+                return Poll::Pending;
+            }
+            if ready!(self.link.poll_room(cx)).is_err() {
+                return Poll::Ready(Ok(()));
+            }
+            self.link.send_copied(&self.unsent);
+            self.unsent.answers.clear();
+            self.unsent_bytes = 0;
+            if !is_full {
+                return Poll::Pending;
+            }
+        }
+    }
+
+    const fn is_full(&self) -> bool {
+        self.unsent_bytes >= UNSENT_BYTES_MAX
+    }
+
+    fn collect_responses(&mut self, cx: &mut Context<'_>) {
+        while !self.is_full()
+            && let Poll::Ready(Some((id, request_bytes, body))) =
+                self.in_progress.poll_next_unpin(cx)
+        {
+            self.in_progress_bytes -= request_bytes;
+            match body.filter(|body| body.len() <= BODY_BYTES_MAX) {
+                Some(body) => self.answer(id, Failure::None, body),
+                None => self.answer(id, Failure::NotServed, Bytes::new()),
+            }
+        }
+    }
+
+    fn on_requests(&mut self, message: &Received) -> Result<(), Status> {
+        for (index, request) in message.items::<wire::Request>().enumerate() {
+            // No caller has more, and each refusal takes memory until it is sent.
+            if index >= IN_FLIGHT_MAX {
+                return Err(Status::resource_exhausted("too many requests in a message"));
+            }
+            let request = request?;
+            let id = request.id;
+            if let Err(failure) = self.begin(request) {
+                self.answer(id, failure, Bytes::new());
+            }
+        }
+        Ok(())
+    }
+
+    fn begin(&mut self, request: wire::Request) -> Result<(), Failure> {
+        let request_bytes = request.body.len();
+        let (Ok(api_key), Ok(version), ..=BODY_BYTES_MAX) = (
+            request.api_key.try_into(),
+            request.version.try_into(),
+            request_bytes,
+        ) else {
+            return Err(Failure::NotServed);
+        };
+        let count = self.in_progress.len() - 1;
+        if count >= IN_FLIGHT_MAX || self.in_progress_bytes + request_bytes > IN_PROGRESS_BYTES_MAX
+        {
+            return Err(Failure::TooMany);
+        }
+        self.in_progress_bytes += request_bytes;
+        let response = self.handler.handle(Request {
+            api_key,
+            version,
+            body: request.body,
+        });
+        self.in_progress.push(InProgress {
+            id: request.id,
+            request_bytes,
+            response,
+        });
+        Ok(())
+    }
+
+    fn answer(&mut self, id: u64, failure: Failure, body: Bytes) {
+        self.unsent_bytes += item_bytes(&body);
+        let failure = failure.into();
+        self.unsent.answers.push(Answer { id, failure, body });
+    }
+}

@@ -1,0 +1,30 @@
+//! Kafka's requests from one broker to another, for transactions: a leader asks a coordinator to add or verify
+//! partitions, and a coordinator has leaders write markers. This module does not read their bodies.
+//!
+//! ```text
+//!   Caller::call ─► queue ─► one task ── Hello, Token ──►  replication::Listener
+//!                                     ── requests ──────►  Handler::handle, in the order of the calls
+//!   its future ◄─────────────────────────── answers ─────  each Response, in any order
+//! ```
+//!
+//! - A request is sent at most once.
+//! - A request never overtakes a later one of the same broker, not even across streams: the callee ends a broker's older
+//!   stream before it accepts a newer one, and refuses older ones from then on.
+//! - Each end has one task for the stream. It puts whatever has accumulated into one message.
+//!
+//! The stream is a normal gRPC call, but not made with tonic: see `crate::http2`.
+
+mod callee;
+mod caller;
+mod calls;
+mod newest;
+mod outgoing;
+mod values;
+mod wire;
+
+pub use crate::token::Token;
+pub(crate) use callee::{Admitted, Callee};
+pub use caller::Caller;
+pub use values::{
+    BODY_BYTES_MAX, Failed, Handler, IN_FLIGHT_MAX, Origin, QUEUED_BYTES_MAX, Request, Response,
+};
