@@ -18,6 +18,7 @@ use tokio_util::either::Either;
 
 use crate::broker_choice::{Doubt, Doubts};
 use crate::connection::{BrokerConnection, NotOpened, Obstacle};
+use crate::coordinator::KeyType;
 use crate::metadata::{Cluster, Hint, Topic};
 use crate::security::Access;
 use crate::{Address, Attempt, Config, Error, Result, Security};
@@ -46,6 +47,8 @@ struct Inner {
     connections: Mutex<HashMap<(Lane, i32), Slot>>,
     /// The broker that coordinates a group, as last heard.
     coordinators: Mutex<HashMap<String, i32>>,
+    /// The same for transactional ids.
+    transaction_coordinators: Mutex<HashMap<String, i32>>,
     /// The connection to a bootstrap address. It is used until metadata names brokers, and again when no broker of
     /// the metadata can be reached.
     bootstrap: Mutex<Arc<BrokerConnection>>,
@@ -69,6 +72,8 @@ pub(crate) enum Lane {
     Metadata,
     /// Single fetches, whose responses are large and may be throttled by a quota.
     Browse,
+    /// Requests of transactional producers to coordinators, which must not wait behind the join of a member.
+    Transaction,
 }
 
 /// A broker's address and its connection. Tasks that need the connection while it is being opened wait for the same
@@ -161,6 +166,7 @@ impl Client {
                 access,
                 connections: Mutex::default(),
                 coordinators: Mutex::default(),
+                transaction_coordinators: Mutex::default(),
                 bootstrap: Mutex::new(Arc::new(bootstrap)),
                 cluster: RwLock::default(),
                 refreshed: Mutex::default(),
@@ -247,9 +253,23 @@ impl Client {
         *cluster = Arc::new(cluster.updated(answer, gone));
     }
 
-    /// The coordinating broker of each group, as last heard.
-    pub(crate) fn coordinators(&self) -> &Mutex<HashMap<String, i32>> {
-        &self.inner.coordinators
+    /// The coordinating broker of each group or transactional id, as last heard.
+    pub(crate) fn coordinators(&self, key_type: KeyType) -> &Mutex<HashMap<String, i32>> {
+        match key_type {
+            KeyType::Group => &self.inner.coordinators,
+            KeyType::Transaction => &self.inner.transaction_coordinators,
+        }
+    }
+
+    /// The level of a feature, 0 if it has none, as told by the connection with the newest news.
+    pub(crate) fn finalized_level(&self, feature: &str) -> i16 {
+        let bootstrap = self.bootstrap();
+        let connections = self.inner.connections.lock();
+        let open = connections.values().filter_map(|it| it.connection.get());
+        let told = open.chain([&bootstrap]).map(|it| &it.versions);
+        let newest = told.max_by_key(|it| it.finalized_features_epoch);
+        let level = newest.and_then(|it| it.finalized_features.get(feature));
+        level.copied().unwrap_or(0)
     }
 
     pub(crate) fn refreshing(&self) -> &Semaphore {

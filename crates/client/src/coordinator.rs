@@ -1,4 +1,4 @@
-//! Finds the coordinator of a group and remembers it until it proves wrong.
+//! Finds the coordinator of a group or transactional id, and remembers it until it proves wrong.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,10 +10,39 @@ use crate::client::Lane;
 use crate::connection::BrokerConnection;
 use crate::{Client, Error, Result};
 
-/// The `key_type` for groups in `FindCoordinator`.
-const GROUP: i8 = 0;
 /// The first version of `FindCoordinator` for several groups.
 const MANY_SINCE: i16 = 4;
+
+/// What a coordinator is looked up for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KeyType {
+    Group,
+    Transaction,
+}
+
+impl KeyType {
+    fn to_wire(self) -> i8 {
+        match self {
+            Self::Group => 0,
+            Self::Transaction => 1,
+        }
+    }
+
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Group => "group",
+            Self::Transaction => "transactional id",
+        }
+    }
+
+    /// The error for a response that leaves the key out.
+    pub(crate) fn unnamed(self, key: &str) -> Error {
+        Error::Malformed {
+            what: format!("answer about {} {key}", self.noun()),
+            reason: format!("it does not name the {}", self.noun()),
+        }
+    }
+}
 
 impl Client {
     /// The connection to a group's coordinator. It is not the one for records.
@@ -27,23 +56,37 @@ impl Client {
     /// # Errors
     /// The response names no coordinator. A retry may help.
     pub(crate) async fn coordinator_id(&self, group: &str) -> Result<i32> {
-        let mut found = self.find_coordinators(&[group]).await?;
-        let found = found.remove(group);
-        found.unwrap_or_else(|| Err(no_coordinator(group)))
+        self.find_coordinator(KeyType::Group, group).await
     }
 
-    /// The coordinators of several groups, with a result for each group. Does not retry.
+    /// The connection to a coordinator for the requests of transactions.
+    pub(crate) async fn coordinator_for_transactions(
+        &self,
+        key_type: KeyType,
+        key: &str,
+    ) -> Result<Arc<BrokerConnection>> {
+        let node_id = self.find_coordinator(key_type, key).await?;
+        self.broker_on(Lane::Transaction, node_id).await
+    }
+
+    async fn find_coordinator(&self, key_type: KeyType, key: &str) -> Result<i32> {
+        let found = self.find_coordinators(key_type, &[key]).await?.remove(key);
+        found.unwrap_or_else(|| Err(key_type.unnamed(key)))
+    }
+
+    /// The coordinators of several keys, with a result for each key. Does not retry.
     pub(crate) async fn find_coordinators(
         &self,
-        groups: &[&str],
+        key_type: KeyType,
+        keys: &[&str],
     ) -> Result<BTreeMap<String, Result<i32>>> {
         let mut found = BTreeMap::new();
         let mut open = Vec::new();
-        for group in groups {
-            let known = self.coordinators().lock().get(*group).copied();
+        for key in keys {
+            let known = self.coordinators(key_type).lock().get(*key).copied();
             match known {
-                Some(node_id) => drop(found.insert((*group).to_owned(), Ok(node_id))),
-                None => open.push(*group),
+                Some(node_id) => drop(found.insert((*key).to_owned(), Ok(node_id))),
+                None => open.push(*key),
             }
         }
         if open.is_empty() {
@@ -51,19 +94,19 @@ impl Client {
         }
         let connection = self.any_broker().await?;
         let version = connection.version(protocol::ApiKey::FindCoordinator)?;
-        for request in requests(&open, version) {
+        for request in requests(key_type, &open, version) {
             let response = connection.request_version(&request, version).await?;
-            found.extend(answers(&request, &response, version));
+            found.extend(answers(key_type, &request, &response, version));
         }
         let cluster = self.cluster();
         let is_unknown = |node_id: &i32| !cluster.brokers.contains_key(node_id);
         if found.values().flatten().any(is_unknown) {
             self.refresh(&[], false).await?;
         }
-        let mut known = self.coordinators().lock();
-        for (group, node_id) in &found {
+        let mut known = self.coordinators(key_type).lock();
+        for (key, node_id) in &found {
             if let Ok(node_id) = node_id {
-                known.insert(group.clone(), *node_id);
+                known.insert(key.clone(), *node_id);
             }
         }
         Ok(found)
@@ -71,33 +114,39 @@ impl Client {
 
     /// Forgets the group's coordinator, because it has moved or cannot be reached.
     pub(crate) fn forget_coordinator(&self, group: &str) {
-        self.coordinators().lock().remove(group);
+        self.forget_coordinator_of(KeyType::Group, group);
+    }
+
+    pub(crate) fn forget_coordinator_of(&self, key_type: KeyType, key: &str) {
+        self.coordinators(key_type).lock().remove(key);
     }
 }
 
-fn requests(groups: &[&str], version: i16) -> Vec<FindCoordinatorRequest> {
-    let many = |groups: &[&str]| FindCoordinatorRequest {
-        key_type: GROUP,
-        coordinator_keys: groups.iter().map(|group| Str::from(*group)).collect(),
+fn requests(key_type: KeyType, keys: &[&str], version: i16) -> Vec<FindCoordinatorRequest> {
+    let many = |keys: &[&str]| FindCoordinatorRequest {
+        key_type: key_type.to_wire(),
+        coordinator_keys: keys.iter().map(|key| Str::from(*key)).collect(),
         ..FindCoordinatorRequest::default()
     };
-    let one = |group: &&str| FindCoordinatorRequest {
-        key: Str::from(*group),
+    let one = |key: &&str| FindCoordinatorRequest {
+        key: Str::from(*key),
+        key_type: key_type.to_wire(),
         ..FindCoordinatorRequest::default()
     };
     match version >= MANY_SINCE {
-        true => vec![many(groups)],
-        false => groups.iter().map(one).collect(),
+        true => vec![many(keys)],
+        false => keys.iter().map(one).collect(),
     }
 }
 
 fn answers(
+    key_type: KeyType,
     request: &FindCoordinatorRequest,
     response: &FindCoordinatorResponse,
     version: i16,
 ) -> Vec<(String, Result<i32>)> {
     let answer = |key: &str, code, message: Option<&Str>, node_id| {
-        let what = || format!("find the coordinator of group {key}");
+        let what = || format!("find the coordinator of {} {key}", key_type.noun());
         let refused = Error::check(code, message.map(|text| &**text), what);
         (key.to_owned(), refused.map(|()| node_id))
     };
@@ -108,11 +157,4 @@ fn answers(
     let all = response.coordinators.iter();
     all.map(|c| answer(&c.key, c.error_code, c.error_message.as_ref(), c.node_id))
         .collect()
-}
-
-pub(crate) fn no_coordinator(group: &str) -> Error {
-    Error::Malformed {
-        what: format!("answer about group {group}"),
-        reason: "it does not name the group".to_owned(),
-    }
 }

@@ -1,4 +1,4 @@
-//! An asynchronous Kafka client: producer, consumer and admin.
+//! An asynchronous Kafka client: producer (also with transactions), consumer and admin.
 //!
 //! ```text
 //! Producer ─┐
@@ -29,6 +29,7 @@ pub mod producer;
 mod request;
 mod security;
 mod settings;
+pub mod transaction;
 mod versions;
 
 pub use address::{Address, DEFAULT_PORT, ParseAddressError};
@@ -41,4 +42,5 @@ pub use group::{GroupConfig, GroupConsumer, GroupProtocol};
 pub use producer::Producer;
 pub use security::Security;
 pub use settings::{SettingError, Settings};
+pub use transaction::{TransactionConfig, TransactionError, TransactionalProducer};
 pub use versions::BrokerVersions;

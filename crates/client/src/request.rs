@@ -1,6 +1,7 @@
 //! Sends requests to the right broker and repeats them while that may help, for `default.api.timeout.ms` at most.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use protocol::Request;
 use tokio::time::{Instant, timeout_at};
@@ -8,10 +9,14 @@ use types::ErrorCode;
 
 use crate::backoff::Backoff;
 use crate::connection::BrokerConnection;
+use crate::coordinator::KeyType;
 use crate::{Client, Error, Result};
 
 /// How often metadata may lack the requested broker before the call fails.
 const UNKNOWN_MAX: u32 = 2;
+/// The pause after `CONCURRENT_TRANSACTIONS`, as in Kafka's producer. The markers of the previous transaction take a
+/// few milliseconds, and `retry.backoff.ms` would be added to every transaction.
+pub(crate) const MARKERS_PAUSE: Duration = Duration::from_millis(20);
 
 /// The broker to send a request to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,6 +29,10 @@ pub(crate) enum Target<'a> {
     Node(i32),
     /// The coordinator of this group.
     Coordinator(&'a str),
+    /// The coordinator of this transactional id.
+    Transaction(&'a str),
+    /// The coordinator of this group, for the offsets of a transaction.
+    PendingOffsets(&'a str),
 }
 
 impl Target<'_> {
@@ -120,8 +129,16 @@ impl Client {
                     return Err(error);
                 }
             }
-            if let Target::Coordinator(group) = target {
-                self.forget_coordinator(group);
+            if error.code() == Some(ErrorCode::ConcurrentTransactions) {
+                retry.pause(error, MARKERS_PAUSE).await?;
+                continue;
+            }
+            match target {
+                Target::Coordinator(group) | Target::PendingOffsets(group) => {
+                    self.forget_coordinator(group);
+                }
+                Target::Transaction(id) => self.forget_coordinator_of(KeyType::Transaction, id),
+                Target::Any | Target::Controller | Target::Node(_) => {}
             }
             retry.on_error(error).await?;
         }
@@ -146,6 +163,14 @@ impl Client {
             Target::Controller => self.controller().await,
             Target::Node(id) => self.broker(id).await,
             Target::Coordinator(group) => self.coordinator(group).await,
+            Target::Transaction(id) => {
+                self.coordinator_for_transactions(KeyType::Transaction, id)
+                    .await
+            }
+            Target::PendingOffsets(group) => {
+                self.coordinator_for_transactions(KeyType::Group, group)
+                    .await
+            }
         }
     }
 }
@@ -186,16 +211,21 @@ impl<'a> Retry<'a> {
         if !error.is_retriable() {
             return Err(error);
         }
+        let pause = self.backoff.next_pause();
+        self.pause(error, pause).await?;
+        if let Ok(Err(error)) = timeout_at(self.deadline, self.client.refresh(&[], false)).await {
+            self.last = Some(error);
+        }
+        Ok(())
+    }
+
+    async fn pause(&mut self, error: Error, pause: Duration) -> Result<()> {
         tracing::debug!(what = self.what, %error, "will be tried again");
         self.last = Some(error);
-        let pause = self.backoff.next_pause();
         if Instant::now() + pause >= self.deadline {
             return Err(self.timed_out());
         }
         tokio::time::sleep(pause).await;
-        if let Ok(Err(error)) = timeout_at(self.deadline, self.client.refresh(&[], false)).await {
-            self.last = Some(error);
-        }
         Ok(())
     }
 

@@ -3,17 +3,21 @@
 //! Results about several items are separate: one refused topic does not hide the others.
 
 mod acls;
+mod all_brokers;
 mod ask;
 mod brokers;
+mod by_coordinator;
 mod configs;
 mod elections;
 mod groups;
 mod offsets;
+mod producers;
 mod quorum;
 mod quotas;
 mod reassignments;
 mod tokens;
 mod topics;
+mod transactions;
 mod users;
 
 use bytes::Bytes;
@@ -29,11 +33,15 @@ pub use groups::{
     ListedGroup, NewOffset,
 };
 pub use offsets::{FoundOffset, OffsetSpec};
+pub use producers::ActiveProducer;
 pub use quorum::{QuorumDescription, QuorumListener, QuorumReplica};
 pub use quotas::{QuotaFilter, QuotaListing, QuotaMatch};
 pub use reassignments::Reassignment;
 pub use tokens::{DelegationToken, NewToken, TokenHmac};
 pub use topics::{CreatedTopic, NewTopic, PartitionDetail, TopicDetail};
+pub use transactions::{
+    ListedTransaction, TransactionDescription, TransactionFilter, TransactionListing,
+};
 pub use users::ScramLogin;
 
 use crate::request::Target;

@@ -119,7 +119,7 @@ impl Admin {
 
     /// Sends requests to each partition's leader, and repeats them for partitions with an error for which `may_mend`,
     /// given the deadline, returns `true`.
-    async fn by_leader<I: Copy, T, R: Request>(
+    pub(super) async fn by_leader<I: Copy, T, R: Request>(
         &self,
         asked: &[(TopicPartition, I)],
         what: &str,

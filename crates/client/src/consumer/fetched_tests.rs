@@ -43,6 +43,7 @@ fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> Fetched {
         topic_id: types::Uuid::ZERO,
         error_code: 0,
         high_watermark: 100,
+        last_stable_offset: 100,
         preferred_read_replica: -1,
         records: bytes.freeze(),
         aborted,

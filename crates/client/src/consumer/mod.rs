@@ -151,7 +151,8 @@ impl Consumer {
         self.reading.positions.keys()
     }
 
-    /// Offset of the next record that `poll` will return: one more than that of the last record returned.
+    /// Offset of the next record that `poll` will return: one more than that of the last record returned, or past the
+    /// markers and aborted records that follow it.
     #[must_use]
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
         self.place(partition).map(|place| place.offset)
@@ -161,6 +162,13 @@ impl Consumer {
     #[must_use]
     pub fn high_watermark(&self, partition: &TopicPartition) -> Option<Offset> {
         self.reading.positions.get(partition)?.high_watermark
+    }
+
+    /// The last stable offset as of the last fetch: the first offset of the oldest open transaction, or else the high
+    /// watermark. `read_committed` reads below it only.
+    #[must_use]
+    pub fn last_stable_offset(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.reading.positions.get(partition)?.last_stable_offset
     }
 
     /// The last error and for how long errors have occurred, if no fetch has succeeded since. The consumer keeps

@@ -63,6 +63,7 @@ pub(super) struct Position {
     /// Epoch of the leader that has confirmed the last record fetched, -1 if that was not needed.
     pub(super) validated_epoch: i32,
     pub(super) high_watermark: Option<Offset>,
+    pub(super) last_stable_offset: Option<Offset>,
     /// A follower that the leader told the consumer to read from.
     pub(super) preferred_replica: Option<i32>,
     /// Fetched responses that `poll` has not returned yet.
@@ -87,6 +88,7 @@ impl Position {
             fetched_epoch: place.leader_epoch,
             validated_epoch: -1,
             high_watermark: None,
+            last_stable_offset: None,
             preferred_replica: None,
             waiting_count: 0,
             is_resetting: false,

@@ -63,6 +63,7 @@ impl Reading {
             return Ok(());
         };
         position.high_watermark = Some(answer.high_watermark);
+        position.last_stable_offset = Some(answer.last_stable_offset).filter(|it| *it >= 0);
         let from = position.fetch_offset;
         if let Some((next, epoch)) = answer.end().filter(|(next, _)| *next > from) {
             position.fetch_offset = next;

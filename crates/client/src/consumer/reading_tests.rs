@@ -27,6 +27,7 @@ fn answer(batches: &[Vec<u8>]) -> PartitionAnswer {
         topic_id: Uuid::ZERO,
         error_code: 0,
         high_watermark: 100,
+        last_stable_offset: 100,
         preferred_read_replica: -1,
         records: Bytes::from(batches.concat()),
         aborted: Vec::new(),

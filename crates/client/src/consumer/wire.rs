@@ -34,6 +34,8 @@ pub(super) struct PartitionAnswer {
     pub(super) topic_id: Uuid,
     pub(super) error_code: i16,
     pub(super) high_watermark: Offset,
+    /// -1 if the broker does not tell.
+    pub(super) last_stable_offset: Offset,
     pub(super) preferred_read_replica: i32,
     pub(super) records: Bytes,
     pub(super) aborted: Vec<AbortedTransaction>,
@@ -149,6 +151,7 @@ pub(super) fn answers(
                 topic_id: topic.topic_id,
                 error_code: partition.error_code,
                 high_watermark: partition.high_watermark,
+                last_stable_offset: partition.last_stable_offset,
                 preferred_read_replica: partition.preferred_read_replica,
                 records: partition.records.map(|r| r.to_bytes()).unwrap_or_default(),
                 aborted: partition.aborted_transactions.unwrap_or_default(),

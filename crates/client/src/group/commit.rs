@@ -23,14 +23,14 @@ use crate::{Client, Error, Result};
 const NAMES_UNTIL: i16 = 9;
 
 /// The offset from which reading continues, by partition.
-pub(super) type Offsets = BTreeMap<TopicPartition, Progress>;
+pub(crate) type Offsets = BTreeMap<TopicPartition, Progress>;
 
 /// How far a partition has been read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Progress {
-    pub(super) new: NewOffset,
+pub(crate) struct Progress {
+    pub(crate) new: NewOffset,
     /// The id of the topic that was read, zeros if unknown.
-    pub(super) topic_id: Uuid,
+    pub(crate) topic_id: Uuid,
 }
 
 impl From<Place> for Progress {

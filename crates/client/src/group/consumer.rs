@@ -22,6 +22,7 @@ use super::member::{Classic, Member, Modern, Patience, TopicIds, Topics, View};
 use super::selection::Selection;
 use super::start::{Starter, Starts};
 use super::starting::Starting;
+use super::transactions::Unsent;
 use crate::admin::NewOffset;
 use crate::backoff::Backoff;
 use crate::consumer::{ConsumerRecord, Place};
@@ -77,6 +78,7 @@ pub struct GroupConsumer {
     pub(super) committed: Committed,
     pub(super) commit_at: Instant,
     pub(super) changes: VecDeque<Change>,
+    pub(super) unsent: Unsent,
 }
 
 /// Partitions that `poll` no longer returns, but whose offsets are not committed yet.
@@ -170,6 +172,7 @@ impl GroupConsumer {
             committed: Committed::default(),
             commit_at: Instant::now() + config.auto_commit_interval,
             changes: VecDeque::new(),
+            unsent: Unsent::default(),
             client,
             config,
         })
@@ -204,6 +207,12 @@ impl GroupConsumer {
     #[must_use]
     pub fn high_watermark(&self, partition: &TopicPartition) -> Option<Offset> {
         self.consumer.high_watermark(partition)
+    }
+
+    /// As [`Consumer::last_stable_offset`].
+    #[must_use]
+    pub fn last_stable_offset(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.consumer.last_stable_offset(partition)
     }
 
     /// Continues a partition at another offset. Works for assigned partitions only, also for those whose position is
@@ -253,6 +262,7 @@ impl GroupConsumer {
                 polled = self.consumer.poll(until - now) => match polled {
                     Ok(records) if !records.is_empty() => {
                         *self.shared.last_poll.lock() = Instant::now();
+                        self.unsent.on_records();
                         return Ok(records);
                     }
                     Ok(_) => {}

@@ -13,7 +13,7 @@
 //! returned count as processed when the next one begins.
 
 mod assignor;
-mod commit;
+pub(crate) mod commit;
 mod commit_schedule;
 mod committed;
 mod config;
@@ -28,6 +28,7 @@ mod reassign;
 mod selection;
 mod start;
 mod starting;
+mod transactions;
 
 pub use assignor::Assignor;
 pub use config::{GroupConfig, GroupProtocol};

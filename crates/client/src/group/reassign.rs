@@ -129,6 +129,7 @@ impl GroupConsumer {
         self.consumer.unassign(partition);
         self.starting.remove(partition);
         self.committed.forget(partition);
+        self.unsent.on_stopped(partition);
     }
 
     pub(super) fn remember(&mut self, change: Change) {
@@ -179,7 +180,10 @@ impl GroupConsumer {
     }
 
     fn begin(&mut self, partition: TopicPartition, start: Start) {
-        let place = start.place;
+        let place = match start.is_committed {
+            true => start.place,
+            false => self.unsent.first_place(&partition, start.place),
+        };
         if !place.topic_id.is_zero() {
             let name = Arc::clone(&partition.topic);
             self.first_ids.entry(name).or_insert(place.topic_id);

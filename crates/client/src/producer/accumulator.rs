@@ -12,6 +12,7 @@ use super::partition::{PartitionQueue, Settled};
 use super::record::{Delivery, Record};
 use crate::metadata::Topic;
 use crate::partitioner::{self, Sticky};
+use crate::transaction::state::Transaction;
 use crate::{Error, ProducerConfig, Result};
 
 /// The queues of all topics. Protected by the producer's lock, which is held for one call at a time.
@@ -22,6 +23,8 @@ pub(super) struct Accumulator {
     unfinished_count: usize,
     flushing_count: usize,
     is_closed: bool,
+    /// `None` for a producer without a transactional id.
+    pub(super) transaction: Option<Transaction>,
 }
 
 /// One topic's queues, by partition.
@@ -115,7 +118,7 @@ impl Accumulator {
         now: Instant,
         config: &ProducerConfig,
     ) -> Result<Appended> {
-        if self.is_closed {
+        if self.is_closed || self.transaction.as_ref().is_some_and(|it| !it.is_open()) {
             return Err(Error::Closed);
         }
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
@@ -137,12 +140,16 @@ impl Accumulator {
         let queue = &mut queues.partitions[usize::try_from(partition).unwrap_or(0)];
         if !fits {
             let deadline = now + config.delivery_timeout;
-            queue.push(Batch::new(
+            let batch = queue.push(Batch::new(
                 self.batches_made,
                 config.compression,
                 now,
                 deadline,
             ));
+            if let Some(transaction) = &mut self.transaction {
+                batch.set_transactional(true);
+                transaction.on_queued();
+            }
             self.batches_made += 1;
             self.unfinished_count += 1;
         }
@@ -167,6 +174,13 @@ impl Accumulator {
         self.topics.values_mut()
     }
 
+    /// All topics' queues, and the transaction that their batches belong to.
+    pub(super) fn topics_and_transaction(
+        &mut self,
+    ) -> (impl Iterator<Item = &mut TopicQueues>, Option<&Transaction>) {
+        (self.topics.values_mut(), self.transaction.as_ref())
+    }
+
     /// The queue of one partition.
     pub(super) fn queue(
         &mut self,
@@ -181,11 +195,18 @@ impl Accumulator {
     pub(super) fn settle(&mut self, settled: &Settled) {
         self.unfinished_count += settled.added_count;
         self.unfinished_count -= settled.ended_count.min(self.unfinished_count);
+        if let (Some(transaction), Some(error)) = (&mut self.transaction, &settled.failure) {
+            transaction.on_failure(error.clone());
+        }
     }
 
-    /// The number of batches without a result.
-    pub(super) fn unfinished_count(&self) -> usize {
-        self.unfinished_count
+    /// Whether all batches have a result, and no request about them is in flight.
+    pub(super) fn is_finished(&self) -> bool {
+        let is_adding = self
+            .transaction
+            .as_ref()
+            .is_some_and(Transaction::is_adding);
+        self.unfinished_count == 0 && !is_adding
     }
 
     /// The number of flushes in progress. Batches do not wait for `linger.ms` while there are any.

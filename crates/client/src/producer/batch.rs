@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::records::{self, BatchBuilder, Compression, RecordHeader, crc32c};
 use tokio::time::Instant;
-use types::{ProducerEpoch, ProducerId};
+use types::{ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
 use super::record::{Completion, Outcome};
 use crate::{Error, Result};
@@ -20,6 +20,15 @@ const ORDER_STEP: u64 = 1 << 20;
 pub(super) struct Identity {
     pub(super) producer_id: ProducerId,
     pub(super) epoch: ProducerEpoch,
+}
+
+impl From<ProducerIdAndEpoch> for Identity {
+    fn from(ProducerIdAndEpoch { id, epoch }: ProducerIdAndEpoch) -> Self {
+        Self {
+            producer_id: id,
+            epoch,
+        }
+    }
 }
 
 /// The fields that make a batch idempotent.
@@ -53,6 +62,7 @@ pub(super) struct Batch {
     /// Whether this is a half of a batch that was sent before. Its sequence numbers end where those of the next batch
     /// begin.
     is_half: bool,
+    is_transactional: bool,
     completion: Arc<Completion>,
 }
 
@@ -81,8 +91,21 @@ impl Batch {
             last_error: None,
             is_uncertain: false,
             is_half: false,
+            is_transactional: false,
             completion: Arc::default(),
         }
+    }
+
+    /// Makes the records of a batch that is not sealed yet part of a transaction.
+    pub(super) fn set_transactional(&mut self, is_transactional: bool) {
+        self.is_transactional = is_transactional;
+        if let Some(Content::Open(builder)) = &mut self.content {
+            builder.set_transactional(is_transactional);
+        }
+    }
+
+    pub(super) fn is_transactional(&self) -> bool {
+        self.is_transactional
     }
 
     /// The position among the batches of the partition.
@@ -232,9 +255,11 @@ impl Batch {
             last_error: self.last_error.clone(),
             is_uncertain: self.is_uncertain,
             is_half: true,
+            is_transactional: false,
             completion: Arc::default(),
         };
         half.set_stamp(stamp);
+        half.set_transactional(self.is_transactional);
         half
     }
 }

@@ -18,6 +18,7 @@ mod routes;
 mod sender;
 mod shared;
 mod silent;
+mod transactional;
 mod wire;
 
 use std::sync::Arc;
@@ -186,10 +187,13 @@ impl Producer {
     /// # Cancel safety
     /// Cancel-safe. Batches wait for `linger.ms` again.
     pub async fn flush(&self) {
+        if self.shared.accumulator.lock().is_finished() {
+            return;
+        }
         let flushing = Flushing::new(&self.shared);
         loop {
             let ended = self.shared.ended.notified();
-            if self.shared.accumulator.lock().unfinished_count() == 0 {
+            if self.shared.accumulator.lock().is_finished() {
                 break;
             }
             ended.await;
@@ -220,7 +224,7 @@ impl Drop for Producer {
 }
 
 /// Batches do not wait for `linger.ms` while one of these exists.
-struct Flushing<'a> {
+pub(crate) struct Flushing<'a> {
     shared: &'a Shared,
 }
 

@@ -57,7 +57,7 @@ pub(super) struct PartitionQueue {
 }
 
 /// What changed when a batch was handled.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub(super) struct Settled {
     /// The bytes of the buffer that were freed.
     pub(super) freed_bytes: usize,
@@ -65,6 +65,16 @@ pub(super) struct Settled {
     pub(super) ended_count: usize,
     /// The number of batches that were added by a split.
     pub(super) added_count: usize,
+    /// The error of the first batch that failed for good.
+    pub(super) failure: Option<Error>,
+}
+
+impl Settled {
+    fn add(&mut self, other: Self) {
+        self.freed_bytes += other.freed_bytes;
+        self.ended_count += other.ended_count;
+        self.failure = self.failure.take().or(other.failure);
+    }
 }
 
 impl PartitionQueue {
@@ -100,6 +110,11 @@ impl PartitionQueue {
     /// The size of the next batch in bytes, before compression if it is still open.
     pub(super) fn next_bytes(&self) -> usize {
         self.queue.front().map_or(0, Batch::size_bytes)
+    }
+
+    /// A transactional producer has a new epoch: the next batch has sequence 0. No batch waits or is in flight.
+    pub(super) fn on_new_epoch(&mut self) {
+        (self.identity, self.retired) = (None, None);
     }
 
     /// Ends the pause before a retry, because the partition has a new leader.
@@ -251,13 +266,15 @@ impl PartitionQueue {
                 Verdict::Retry { renew: false }
             }
             // New numbers are only safe if no earlier try can have written the batch. Otherwise it could be in the
-            // log twice.
+            // log twice. A transaction has one epoch, so it fails instead.
             Some(
                 E::OutOfOrderSequenceNumber
                 | E::UnknownProducerId
                 | E::InvalidProducerEpoch
                 | E::ProducerFenced,
-            ) if is_stamped && !is_over && !batch.is_uncertain => Verdict::Retry { renew: true },
+            ) if is_stamped && !is_over && !batch.is_uncertain && !batch.is_transactional() => {
+                Verdict::Retry { renew: true }
+            }
             Some(E::MessageTooLarge | E::RecordListTooLarge) => Verdict::Split,
             _ if error.is_retriable() && !is_over => Verdict::Retry { renew: false },
             _ => Verdict::Fail {
@@ -323,9 +340,7 @@ impl PartitionQueue {
                 last: batch.last_error.clone().map(Arc::new),
             };
             // A batch with sequence numbers was sent before, and may be in the log.
-            let one = self.give_up(batch, error, false);
-            settled.freed_bytes += one.freed_bytes;
-            settled.ended_count += one.ended_count;
+            settled.add(self.give_up(batch, error, false));
         }
         settled
     }
@@ -334,9 +349,7 @@ impl PartitionQueue {
     pub(super) fn fail_waiting(&mut self, error: &Error) -> Settled {
         let mut settled = Settled::default();
         while let Some(batch) = self.queue.pop_front() {
-            let one = self.give_up(batch, error.clone(), false);
-            settled.freed_bytes += one.freed_bytes;
-            settled.ended_count += one.ended_count;
+            settled.add(self.give_up(batch, error.clone(), false));
         }
         settled
     }
@@ -377,11 +390,16 @@ fn is_refused_unwritten(error: &Error) -> bool {
 
 fn end(mut batch: Batch, outcome: Outcome) -> Settled {
     let freed_bytes = std::mem::take(&mut batch.charged_bytes);
+    let failure = match &outcome {
+        Outcome::Failed(error) => Some(error.clone()),
+        _ => None,
+    };
     batch.complete(outcome);
     Settled {
         freed_bytes,
         ended_count: 1,
         added_count: 0,
+        failure,
     }
 }
 

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::Str;
 use tokio::time::Instant;
+use types::TopicPartition;
 
 use super::batch::Batch;
 use super::partition::PartitionQueue;
@@ -13,6 +15,8 @@ use super::routes::Way;
 use super::sender::{IDLE_INTERVAL, Parcels, Sender};
 use super::wire::Parcel;
 use crate::metadata::Topic;
+use crate::transaction::TransactionProtocol;
+use crate::transaction::state::Transaction;
 
 /// The result of one pass.
 pub(super) struct Pass {
@@ -24,6 +28,10 @@ pub(super) struct Pass {
     pub(super) wants_identity: bool,
     pub(super) wants_refresh: bool,
     pub(super) has_ended: bool,
+    /// The transactional id and the protocol of the parcels.
+    pub(super) transaction: Option<(Str, TransactionProtocol)>,
+    /// Whether a batch is ready for a partition that the coordinator has not been told of.
+    pub(super) wants_adding: bool,
 }
 
 /// What can be done for one partition now.
@@ -32,6 +40,7 @@ enum Step {
     VisitAgain(Instant),
     RefreshMetadata,
     GetIdentity,
+    AddToTransaction,
     Connect(i32),
     Send(i32),
 }
@@ -47,6 +56,8 @@ impl Pass {
             wants_identity: false,
             wants_refresh: false,
             has_ended: false,
+            transaction: None,
+            wants_adding: false,
         }
     }
 
@@ -63,7 +74,13 @@ impl Sender {
         let mut accumulator = shared.accumulator.lock();
         let is_flushing = accumulator.is_flushing();
         let mut all_settled = Vec::new();
-        for queues in accumulator.topics_mut() {
+        let (topics, transaction) = accumulator.topics_and_transaction();
+        pass.transaction = transaction.map(|it| (it.transactional_id().clone(), it.protocol()));
+        let identity = match transaction {
+            Some(transaction) => Some(transaction.identity().into()),
+            None => self.identity.filter(|_| shared.config.is_idempotent),
+        };
+        for queues in topics {
             let topic = Arc::clone(&queues.topic);
             let waiting = queues
                 .partitions
@@ -71,19 +88,23 @@ impl Sender {
                 .enumerate()
                 .filter(|(_, queue)| !queue.is_idle());
             for (index, queue) in waiting {
+                if let Some(error) = transaction.and_then(Transaction::reason_to_drop) {
+                    all_settled.push(queue.fail_waiting(error));
+                    continue;
+                }
                 if queue.expires_at().is_some_and(|at| at <= pass.now) {
                     let what = format!("produce to {}-{index}", topic.name);
                     let allowed = shared.config.delivery_timeout;
                     all_settled.push(queue.expire(pass.now, &what, allowed));
                 }
-                match self.step(&topic, index, queue, is_flushing, pass) {
+                match self.step((&topic, index), queue, transaction, is_flushing, pass) {
                     Step::Nothing => {}
                     Step::VisitAgain(at) => pass.wake_at = pass.wake_at.min(at),
                     Step::RefreshMetadata => pass.wants_refresh = true,
                     Step::GetIdentity => pass.wants_identity = true,
+                    Step::AddToTransaction => pass.wants_adding = true,
                     Step::Connect(node_id) => drop(pass.to_connect.insert(node_id)),
                     Step::Send(node_id) => {
-                        let identity = self.identity.filter(|_| shared.config.is_idempotent);
                         let Some(mut batch) = queue.take(identity, node_id) else {
                             continue;
                         };
@@ -104,6 +125,10 @@ impl Sender {
             }
         }
         pass.has_ended = !all_settled.is_empty();
+        if pass.has_ended && pass.transaction.is_some() {
+            // The transaction has failed. The next pass drops its other batches.
+            pass.wake_at = pass.now;
+        }
         for settled in &all_settled {
             accumulator.settle(settled);
             shared.buffer.add_permits(settled.freed_bytes);
@@ -112,9 +137,9 @@ impl Sender {
 
     fn step(
         &self,
-        topic: &Topic,
-        index: usize,
+        (topic, index): (&Topic, usize),
         queue: &PartitionQueue,
+        transaction: Option<&Transaction>,
         is_flushing: bool,
         pass: &Pass,
     ) -> Step {
@@ -131,8 +156,14 @@ impl Sender {
         if !queue.may_go_to(leader) {
             return Step::Nothing;
         }
-        if config.is_idempotent && queue.needs_other_than(self.identity) {
-            return Step::GetIdentity;
+        match transaction {
+            Some(it) if it.must_add(|| key(topic, index)) => return Step::AddToTransaction,
+            // A batch has failed in this very pass.
+            Some(it) if queue.needs_other_than(Some(it.identity().into())) => return Step::Nothing,
+            None if config.is_idempotent && queue.needs_other_than(self.identity) => {
+                return Step::GetIdentity;
+            }
+            _ => {}
         }
         match self.routes.way(leader, config.in_flight_max, pass.now) {
             Way::Busy => return Step::Nothing,
@@ -147,6 +178,11 @@ impl Sender {
             false => Step::Send(leader),
         }
     }
+}
+
+pub(super) fn key(topic: &Topic, index: usize) -> TopicPartition {
+    let index = i32::try_from(index).unwrap_or(i32::MAX);
+    TopicPartition::new(Arc::clone(&topic.name), index)
 }
 
 fn parcel(topic: &Arc<Topic>, index: usize, batch: Batch, bytes: Bytes) -> Parcel {

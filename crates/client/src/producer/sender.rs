@@ -15,7 +15,7 @@ use protocol::Message as _;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::produce::ProduceResponse;
 use tokio::time::Instant;
-use types::{ProducerEpoch, ProducerId, TopicPartition};
+use types::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 
 use super::batch::Identity;
 use super::pass::Pass;
@@ -23,6 +23,7 @@ use super::routes::Routes;
 use super::shared::Shared;
 use super::wire::{self, Parcel};
 use crate::connection::BrokerConnection;
+use crate::request::MARKERS_PAUSE;
 use crate::{Acks, Client, Error, Result};
 
 /// How often the task checks all queues if nothing wakes it.
@@ -38,6 +39,7 @@ enum Event {
     Answered(i32, Vec<Parcel>, Result<ProduceResponse>),
     Identified(Result<Identity>),
     Refreshed(Result<()>),
+    Added(Result<Vec<TopicPartition>>),
 }
 
 /// The state of the task.
@@ -105,6 +107,12 @@ impl Sender {
         if pass.wants_identity && !self.is_identifying {
             self.identify(&mut pass);
         }
+        if pass.wants_adding
+            && let Some(adding) = self.shared.add_to_transaction()
+        {
+            self.events
+                .push(Box::pin(async move { Event::Added(adding.await) }));
+        }
         if pass.wants_refresh && !self.is_refreshing {
             self.refresh(&mut pass);
         }
@@ -122,14 +130,21 @@ impl Sender {
         };
         let timeout = self.shared.client.config().request_timeout;
         let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
-        let cap = wire::version_cap(&parcels);
+        let (transactional_id, protocol) = pass.transaction.clone().unzip();
+        let cap = wire::version_cap(&parcels, protocol);
         let versions = &connection.versions;
         let version = versions.choose_up_to(ApiKey::Produce, cap, &connection.address);
         let version = match version {
             Ok(version) => version,
             Err(error) => return self.on_answer(node_id, parcels, Err(error), pass.now),
         };
-        let request = wire::request(&parcels, config.acks.to_wire(), timeout_ms, version);
+        let request = wire::request(
+            &parcels,
+            transactional_id,
+            config.acks.to_wire(),
+            timeout_ms,
+            version,
+        );
         if config.acks == Acks::None {
             let sent = connection.send_unanswered(&request, version);
             let answer = sent.map(|()| wire::unanswered(&parcels));
@@ -185,6 +200,7 @@ impl Sender {
                     }
                 }
             }
+            Event::Added(added) => self.shared.on_added(added),
             Event::Refreshed(result) => {
                 self.is_refreshing = false;
                 self.refresh_after = now + rest;
@@ -239,7 +255,11 @@ impl Sender {
                 let Some(queue) = accumulator.queue(topic, parcel.partition) else {
                     continue;
                 };
-                let pause = if has_moved { Duration::ZERO } else { backoff };
+                let pause = match result.as_ref().err().and_then(Error::code) {
+                    _ if has_moved => Duration::ZERO,
+                    Some(ErrorCode::ConcurrentTransactions) => MARKERS_PAUSE,
+                    _ => backoff,
+                };
                 let settled = queue.on_result(parcel.batch, result, now, pause);
                 accumulator.settle(&settled);
                 freed_bytes += settled.freed_bytes;

@@ -15,10 +15,13 @@ use types::{PartitionIndex, Uuid};
 use super::batch::Batch;
 use super::record::{Outcome, Written};
 use crate::metadata::{Broker, Hint, Topic};
+use crate::transaction::TransactionProtocol;
 use crate::{Address, Error, Result};
 
 /// The first version that identifies topics by id only.
 const TOPIC_IDS_SINCE: i16 = 13;
+/// The last version of the first protocol of transactions. From the next one on the leader adds the partition.
+const FIRST_PROTOCOL_MAX: i16 = 11;
 
 /// A batch that is sent to the leader of its partition.
 #[derive(Debug)]
@@ -30,7 +33,10 @@ pub(super) struct Parcel {
 }
 
 /// The highest version for these topics. Brokers before 2.8 have no topic ids.
-pub(super) fn version_cap(parcels: &[Parcel]) -> i16 {
+pub(super) fn version_cap(parcels: &[Parcel], protocol: Option<TransactionProtocol>) -> i16 {
+    if protocol == Some(TransactionProtocol::V1) {
+        return FIRST_PROTOCOL_MAX;
+    }
     match parcels.iter().any(|parcel| parcel.topic.id.is_zero()) {
         true => TOPIC_IDS_SINCE - 1,
         false => i16::MAX,
@@ -39,6 +45,7 @@ pub(super) fn version_cap(parcels: &[Parcel]) -> i16 {
 
 pub(super) fn request(
     parcels: &[Parcel],
+    transactional_id: Option<Str>,
     acks: i16,
     timeout_ms: i32,
     version: i16,
@@ -56,7 +63,7 @@ pub(super) fn request(
         });
     }
     ProduceRequest {
-        transactional_id: None,
+        transactional_id,
         acks,
         timeout_ms,
         topic_data: topics,

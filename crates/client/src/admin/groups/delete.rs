@@ -12,7 +12,7 @@ use protocol::messages::offset_delete::{
 use types::{ErrorCode, TopicPartition};
 
 use super::super::Admin;
-use super::by_coordinator::ByGroup;
+use super::super::by_coordinator::ByKey;
 use super::offsets::ByPartition;
 use crate::request::Target;
 use crate::{Error, Result};
@@ -23,7 +23,7 @@ impl Admin {
     ///
     /// # Errors
     /// No coordinator answered within `default.api.timeout.ms`.
-    pub async fn delete_groups(&self, groups: &[&str]) -> Result<ByGroup<()>> {
+    pub async fn delete_groups(&self, groups: &[&str]) -> Result<ByKey<()>> {
         // How often the deletion of each group was requested. If the answer to the first request was lost, the second
         // one says `GROUP_ID_NOT_FOUND`, which means success then.
         let open: Mutex<BTreeMap<String, usize>> = Mutex::default();

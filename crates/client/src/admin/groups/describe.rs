@@ -13,9 +13,10 @@ use protocol::messages::describe_groups::{
 };
 use types::{ErrorCode, TopicPartition};
 
+use super::super::by_coordinator::ByKey;
 use super::super::{Admin, text};
 use super::GroupType;
-use super::by_coordinator::ByGroup;
+use crate::coordinator::KeyType;
 use crate::group::protocol::{self as consumer_protocol, Subscription};
 use crate::{Error, Result};
 
@@ -75,11 +76,11 @@ impl Admin {
     ///
     /// # Errors
     /// No coordinator answered within `default.api.timeout.ms`.
-    pub async fn describe_groups(&self, groups: &[&str]) -> Result<ByGroup<GroupDescription>> {
+    pub async fn describe_groups(&self, groups: &[&str]) -> Result<ByKey<GroupDescription>> {
         let mut described = match self.describe_modern(groups).await {
             Ok(described) => described,
             // Brokers before 3.7 have classic groups only.
-            Err(error) if is_old(&error) => ByGroup::new(),
+            Err(error) if is_old(&error) => ByKey::new(),
             Err(error) => return Err(error),
         };
         let is_other = |result: &Result<GroupDescription>| match result {
@@ -92,14 +93,14 @@ impl Admin {
         if !others.is_empty() {
             described.extend(self.describe_classic(&others).await?);
         }
-        let known = self.client.coordinators().lock();
+        let known = self.client.coordinators(KeyType::Group).lock();
         for group in described.values_mut().flatten() {
             group.coordinator = known.get(&group.group_id).copied();
         }
         Ok(described)
     }
 
-    async fn describe_modern(&self, groups: &[&str]) -> Result<ByGroup<GroupDescription>> {
+    async fn describe_modern(&self, groups: &[&str]) -> Result<ByKey<GroupDescription>> {
         let make = |groups: &[&str], _version| {
             vec![ConsumerGroupDescribeRequest {
                 group_ids: groups.iter().map(|group| Str::from(*group)).collect(),
@@ -119,7 +120,7 @@ impl Admin {
         self.by_coordinator(groups, i16::MAX, make, read).await
     }
 
-    async fn describe_classic(&self, groups: &[&str]) -> Result<ByGroup<GroupDescription>> {
+    async fn describe_classic(&self, groups: &[&str]) -> Result<ByKey<GroupDescription>> {
         let make = |groups: &[&str], _version| {
             vec![DescribeGroupsRequest {
                 groups: groups.iter().map(|group| Str::from(*group)).collect(),

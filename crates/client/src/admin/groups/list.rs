@@ -10,9 +10,6 @@ use super::GroupType;
 use crate::request::Target;
 use crate::{Error, Result};
 
-/// How often all brokers are asked if one of them leaves the cluster in the meantime.
-const ROUNDS_MAX: u32 = 3;
-
 /// Which groups to list. Empty lists mean all groups.
 #[derive(Debug, Clone, Default)]
 pub struct GroupFilter {
@@ -52,39 +49,11 @@ impl Admin {
     /// # Errors
     /// No broker answered, each within `default.api.timeout.ms`, or a broker is too old for the filter.
     pub async fn list_groups(&self, filter: &GroupFilter) -> Result<GroupListing> {
-        let mut rounds_left = ROUNDS_MAX;
-        loop {
-            rounds_left -= 1;
-            let listing = self.list_groups_once(filter).await?;
-            // The groups of a broker that has left are now at other brokers, which may have answered before.
-            let is_gone = |(_, error): &(i32, Error)| matches!(error, Error::UnknownBroker { .. });
-            if rounds_left == 0 || !listing.failed.iter().any(is_gone) {
-                return Ok(listing);
-            }
-        }
-    }
-
-    async fn list_groups_once(&self, filter: &GroupFilter) -> Result<GroupListing> {
-        self.client.refresh(&[], false).await?;
-        let mut by_name = BTreeMap::new();
-        let mut listing = GroupListing::default();
-        let brokers: Vec<i32> = self.client.cluster().brokers.keys().copied().collect();
-        let asked = brokers
-            .iter()
-            .map(|node_id| self.list_groups_of(*node_id, filter));
-        let answers = futures_util::future::join_all(asked).await;
-        let has_answer = answers.iter().any(Result::is_ok);
-        for (node_id, answer) in brokers.into_iter().zip(answers) {
-            match answer {
-                Ok(groups) => {
-                    by_name.extend(groups.into_iter().map(|g| (g.group_id.clone(), g)));
-                }
-                Err(error) if !has_answer => return Err(error),
-                Err(error) => listing.failed.push((node_id, error)),
-            }
-        }
-        listing.groups = by_name.into_values().collect();
-        Ok(listing)
+        let list = |node_id| self.list_groups_of(node_id, filter);
+        let (groups, failed) = self.list_of_all_brokers(list).await?;
+        let by_name = groups.into_iter().map(|it| (it.group_id.clone(), it));
+        let groups = BTreeMap::from_iter(by_name).into_values().collect();
+        Ok(GroupListing { groups, failed })
     }
 
     /// Lists the groups that one broker coordinates.

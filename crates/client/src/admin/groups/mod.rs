@@ -3,7 +3,6 @@
 //! Requests about a group go to its coordinator. Groups with the same coordinator share a request if the broker's
 //! version allows it.
 
-mod by_coordinator;
 mod delete;
 mod describe;
 mod list;

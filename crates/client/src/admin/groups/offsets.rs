@@ -14,7 +14,7 @@ use protocol::messages::offset_fetch::{
 use types::{ErrorCode, Offset, TopicPartition};
 
 use super::super::Admin;
-use super::by_coordinator::ByGroup;
+use super::super::by_coordinator::ByKey;
 use crate::request::Target;
 use crate::{Error, Result};
 
@@ -69,7 +69,7 @@ impl Admin {
     pub async fn committed_offsets(
         &self,
         asked: &[(&str, Option<&[TopicPartition]>)],
-    ) -> Result<ByGroup<ByPartition<CommittedOffset>>> {
+    ) -> Result<ByKey<ByPartition<CommittedOffset>>> {
         let wanted: HashMap<&str, Option<&[TopicPartition]>> = asked.iter().copied().collect();
         let groups: Vec<&str> = wanted.keys().copied().collect();
         let make = |groups: &[&str], version| fetch_requests(groups, &wanted, version);

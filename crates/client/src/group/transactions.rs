@@ -1,0 +1,90 @@
+//! What a member gives to a transactional producer, and how it reads again what an aborted transaction had read.
+
+use std::collections::BTreeMap;
+
+use tokio::time::Instant;
+use types::TopicPartition;
+
+use super::consumer::GroupConsumer;
+use super::member::NoCommitter;
+use crate::consumer::Place;
+use crate::transaction::{GroupMember, GroupOffsets};
+
+/// What a member remembers for transactions.
+#[derive(Debug, Default)]
+pub(super) struct Unsent {
+    /// Whether `poll` has returned records since the application last took the offsets.
+    has_records: bool,
+    /// Whether the member has stopped reading a partition meanwhile. Its next owner reads those records again.
+    is_overtaken: bool,
+    /// Where reading began without a committed offset. `auto.offset.reset=latest` would find a later place next time.
+    first_places: BTreeMap<TopicPartition, Place>,
+}
+
+impl Unsent {
+    pub(super) fn on_records(&mut self) {
+        self.has_records = true;
+    }
+
+    pub(super) fn on_stopped(&mut self, partition: &TopicPartition) {
+        self.is_overtaken |= self.has_records;
+        self.first_places.remove(partition);
+    }
+
+    /// Where to read a partition that has no committed offset.
+    pub(super) fn first_place(&mut self, partition: &TopicPartition, by_reset: Place) -> Place {
+        let first = self
+            .first_places
+            .entry(partition.clone())
+            .or_insert(by_reset);
+        if first.topic_id != by_reset.topic_id {
+            *first = by_reset;
+        }
+        *first
+    }
+}
+
+impl GroupConsumer {
+    /// The offsets of all records returned so far, for
+    /// [`send_offsets`](crate::transaction::TransactionalProducer::send_offsets). Set `enable.auto.commit` to false.
+    ///
+    /// A transaction may span several calls of `poll`. If one of them gave up a partition while records had been
+    /// returned since the last call of this method, the producer refuses the offsets until [`GroupConsumer::rewind`].
+    pub fn offsets(&mut self) -> GroupOffsets {
+        let had_records = std::mem::take(&mut self.unsent.has_records);
+        let offsets = self.positions();
+        let view = self.view.borrow();
+        let identity = match view.committer(self.loss_count) {
+            _ if self.unsent.is_overtaken => {
+                Err("partitions have moved since the records were read")
+            }
+            Ok(identity) => Ok(identity),
+            // There is nothing to commit, so no request is sent.
+            Err(_) if offsets.is_empty() && !had_records => Ok(&view.identity),
+            Err(NoCommitter::Lost) => Err("the partitions were lost"),
+            Err(NoCommitter::NotYet) => Err("the group has not taken the member in yet"),
+        };
+        GroupOffsets {
+            group_id: self.config.group_id.clone(),
+            member: identity.map(|identity| GroupMember {
+                member_id: identity.member_id.clone(),
+                instance_id: self.config.instance_id.clone(),
+                generation: identity.generation,
+            }),
+            offsets,
+        }
+    }
+
+    /// Continues each partition at the group's committed offset, or where the member began to read it if there is
+    /// none. For use after an abort. `poll` looks the offsets up, and waits while a transaction has pending ones.
+    pub fn rewind(&mut self) {
+        let now = Instant::now();
+        for partition in &self.assigned {
+            self.consumer.unassign(partition);
+            self.committed.forget(partition);
+            self.starting.add(partition.clone(), now);
+        }
+        self.unsent.has_records = false;
+        self.unsent.is_overtaken = false;
+    }
+}
