@@ -1,7 +1,10 @@
 """What Linux says about processes and about the machine."""
 
+import contextlib
 import dataclasses
 import os
+import pathlib
+import time
 
 TICK = os.sysconf("SC_CLK_TCK")
 
@@ -11,6 +14,21 @@ def cpu_seconds(pid):
     with open(f"/proc/{pid}/stat") as stat:
         fields = stat.read().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / TICK
+
+
+def exact_cpu_seconds(pid):
+    """The same to the nanosecond, for processes that use a few ticks: the clock that clock_getcpuclockid(3) names."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def wakeups(pid):
+    """How often each thread of a process has gone to sleep, by thread id."""
+    counts = {}
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):
+            lines = (task / "status").read_text().splitlines()
+            counts[task.name] = next(int(line.split()[1]) for line in lines if line.startswith("voluntary_"))
+    return counts
 
 
 def rss_bytes(pid):

@@ -25,6 +25,16 @@ LABELS = {
     "each_ms": "one record to each, ms",
     "rejoin_ms": "restart to in sync, ms",
     "gap_ms": "longest gap, ms",
+    "cpu_us_per_transaction": "broker CPU, µs/transaction",
+    "transactions_s": "transactions/s",
+    "txn_p50_ms": "first send to commit, p50, ms",
+    "txn_p99_ms": "first send to commit, p99, ms",
+    "over_idempotent": "broker CPU per byte, transactional / idempotent",
+    "over_idempotent_error": "its standard error",
+    "idle_cpu_before_pct": "CPU, idle, before, % of a core",
+    "wakeups_s": "wakeups/s",
+    "wakeups_before_s": "wakeups/s, before",
+    "kb_per_transaction": "memory of each, KB",
 }
 # Fewer are a first look, not a result.
 PAIRS_MIN = 5
@@ -82,8 +92,8 @@ def judged(line):
     few = "" if count >= PAIRS_MIN else f" (n = {count})"
     if bar is None:
         return ["", "", few.strip()]
-    sign = "≤" if bar.sign == "<=" else "≥"
-    median = statistics.median(line["ratio"])
+    sign = ("Raudal " if bar.is_own else "") + ("≤" if bar.sign == "<=" else "≥")
+    median = statistics.median(line["raudal" if bar.is_own else "ratio"])
     verdict = "**short**"
     if bar.reaches(median, bar.must):
         verdict = "aim" if bar.reaches(median, bar.aim) else "must"

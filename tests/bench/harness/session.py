@@ -34,6 +34,8 @@ class Session:
     target: object
     cluster: clusters.Cluster
     numbers: itertools.count = dataclasses.field(default_factory=itertools.count)
+    # The protocols of transactions that the cluster has been warmed with.
+    warm_protocols: set = dataclasses.field(default_factory=set)
 
     def load(self, kind, profiled=False, **arguments):
         return window.load(self.tools.load, self.window(profiled), kind, **arguments)

@@ -93,7 +93,11 @@ def figures(measured, window):
         row["records_s"] = row["records"] / seconds
         if "broker_cpu_s" in row:
             row["cpu_us_per_record"] = row["broker_cpu_s"] * 1e6 / row["records"]
-    for name in ("ack_us", "e2e_us"):
+    if row.get("transactions"):
+        row["transactions_s"] = row["transactions"] / seconds
+        if "broker_cpu_s" in row:
+            row["cpu_us_per_transaction"] = row["broker_cpu_s"] * 1e6 / row["transactions"]
+    for name in ("ack_us", "e2e_us", "txn_us"):
         for quantile in ("p50", "p99", "p999", "max"):
             if quantile in row.get(name, {}):
                 row[f"{name[:3]}_{quantile}_ms"] = row[name][quantile] / 1e3

@@ -7,7 +7,7 @@ clusters of their own.
 import dataclasses
 from typing import Callable
 
-from . import clients, lives
+from . import clients, lives, transactions
 from .session import PARTITIONS
 
 COST, SPEED = "cpu_s_per_gb", "mb_s"
@@ -24,6 +24,8 @@ class Bar:
     sign: str
     must: float
     aim: float
+    # The figure is a ratio already, and Raudal's own must reach the bar.
+    is_own: bool = False
 
     def reaches(self, ratio, bar):
         return ratio <= bar if self.sign == "<=" else ratio >= bar
@@ -94,6 +96,8 @@ HALF, THIRD, QUARTER, FIFTH, TENTH = (1 / part for part in (2, 3, 4, 5, 10))
 # Of most figures that have nothing to do with bytes.
 LIFE = at_most(TENTH, 1 / 30)
 GAP = at_most(TENTH, 1 / 25)
+SMALL_TRANSACTIONS = {"cpu_us_per_transaction": at_most(FIFTH, TENTH), "txn_p99_ms": at_most(THIRD, 1 / 6),
+                      "txn_p50_ms": None, "transactions_s": None}
 
 ALL = [
     Workload("produce_rf3_all_1KiB",
@@ -145,6 +149,16 @@ ALL = [
              is_encrypted=True, takes_s=(17, 5)),
     Workload("tls_consume", {COST: at_most(HALF, THIRD), SPEED: None}, encrypted_consume,
              is_encrypted=True, takes_s=(22, 10)),
+    Workload("txn_small", SMALL_TRANSACTIONS, transactions.small(), takes_s=(56, 8)),
+    Workload("txn_small_100", SMALL_TRANSACTIONS, transactions.small(rate=100)),
+    Workload("txn_small_v1", SMALL_TRANSACTIONS, transactions.small(protocol=1), takes_s=(56, 8)),
+    Workload("txn_large",
+             {"over_idempotent": Bar("<=", 1.03, 1.01, is_own=True), "over_idempotent_error": None, COST: None},
+             transactions.large, takes_s=(55, 50)),
+    own_life("txn_idle",
+             dict.fromkeys(["idle_cpu_before_pct", "idle_cpu_pct", "wakeups_before_s", "wakeups_s",
+                            "kb_per_transaction"]),
+             transactions.idle, 130, 65),
     own_life("startup",
              {"start_ms": at_most(1 / 20, 1 / 50), "restart_ms": at_most(1 / 20, 1 / 50),
               "rss_idle_mb": at_most(TENTH, 1 / 25), "rss_loaded_mb": at_most(TENTH, 1 / 25)},

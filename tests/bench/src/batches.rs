@@ -52,14 +52,24 @@ impl Shape {
 
     /// A batch. Each seed gives different bytes.
     pub(crate) fn batch(&self, seed: u64) -> Result<Prepared> {
+        self.batch_until(seed, |builder| {
+            builder.size_in_bytes() + self.record_bytes + RECORD_OVERHEAD > self.batch_bytes
+        })
+    }
+
+    /// A batch of that many records, and at least one, whatever its size.
+    pub(crate) fn batch_of(&self, seed: u64, record_count: i32) -> Result<Prepared> {
+        self.batch_until(seed, |builder| builder.record_count() >= record_count)
+    }
+
+    fn batch_until(&self, seed: u64, is_full: impl Fn(&BatchBuilder) -> bool) -> Result<Prepared> {
         let mut random = SmallRng::seed_from_u64(seed);
         let now_ms = SystemClock::new().wall_ms();
         let mut builder = BatchBuilder::with_capacity(self.compression, self.batch_bytes);
         loop {
             let value = self.value(&mut random);
             builder.append(now_ms, None, Some(&value), &[])?;
-            let next = builder.size_in_bytes() + self.record_bytes + RECORD_OVERHEAD;
-            if next > self.batch_bytes {
+            if is_full(&builder) {
                 break;
             }
         }
@@ -92,13 +102,18 @@ impl Shape {
 
 /// A request that appends one batch to each of these partitions.
 pub(crate) fn request(topic: &str, acks: i16, batches: Vec<(i32, Bytes)>) -> Result<Vec<u8>> {
+    link::frame(&produce(topic, acks, batches), PRODUCE_VERSION)
+}
+
+/// The same before it is encoded.
+pub(crate) fn produce(topic: &str, acks: i16, batches: Vec<(i32, Bytes)>) -> ProduceRequest {
     let partition_data = batches
         .into_iter()
         .map(|(index, batch)| PartitionProduceData {
             index,
             records: Some(RecordSet::from(batch)),
         });
-    let request = ProduceRequest {
+    ProduceRequest {
         acks,
         timeout_ms: TIMEOUT_MS,
         topic_data: vec![TopicProduceData {
@@ -107,8 +122,7 @@ pub(crate) fn request(topic: &str, acks: i16, batches: Vec<(i32, Bytes)>) -> Res
             ..TopicProduceData::default()
         }],
         ..ProduceRequest::default()
-    };
-    link::frame(&request, PRODUCE_VERSION)
+    }
 }
 
 /// Fails with the error of the first partition that refused its batch.

@@ -25,6 +25,7 @@ mod probes;
 mod produce;
 mod report;
 mod topics;
+mod transactions;
 mod tunnel;
 mod window;
 
@@ -62,6 +63,10 @@ fn run() -> Result<()> {
         "latency" => latency::run(&args),
         "consume" => consume::run(&args),
         "connections" => connections::run(&args),
+        "transactions" => transactions::small::run(&args),
+        "alternate" => transactions::large::run(&args),
+        "open" => transactions::open::run(&args),
+        "ongoing" => transactions::open::count(&args),
         "gap" => gap::run(&args),
         "calibrate" => calibrate::run(&args),
         other => bail!("there is no load called {other:?}"),
