@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use super::transactions::{self, TransactionFigures};
 use crate::history::{Event, Phase, Tp, Value, What};
 
 /// The statistics of a run.
@@ -21,6 +22,8 @@ pub struct Figures {
     pub committed: usize,
     /// The number of responses to requests for committed offsets.
     pub asked: usize,
+    /// The numbers of transactions.
+    pub transactions: TransactionFigures,
     /// The longest time without an acknowledgement in a partition with waiting records.
     pub gap_ns: u64,
     /// The partition with that gap.
@@ -36,7 +39,10 @@ pub struct Figures {
 /// Computes the statistics of a history. Gaps are only counted in partitions that are written to all the time.
 #[must_use]
 pub fn figures(history: &[Event], is_steady: impl Fn(&Tp) -> bool) -> Figures {
-    let mut figures = Figures::default();
+    let mut figures = Figures {
+        transactions: transactions::figures(history),
+        ..Figures::default()
+    };
     let mut first_read: HashMap<Value, u64> = HashMap::new();
     for event in history {
         match &event.what {
@@ -123,10 +129,11 @@ pub fn gaps(history: &[Event], from_ns: u64, to_ns: u64) -> Vec<Gap> {
             }
             Phase::Ok | Phase::Info => {
                 if event.t_ns >= from_ns && series.last_ns <= to_ns {
-                    series.longest_ns = series.longest_ns.max(event.t_ns - series.last_ns);
+                    let ns = event.t_ns.saturating_sub(series.last_ns);
+                    series.longest_ns = series.longest_ns.max(ns);
                 }
                 if *phase == Phase::Ok {
-                    series.last_ns = event.t_ns;
+                    series.last_ns = series.last_ns.max(event.t_ns);
                 }
             }
             Phase::Fail => {}

@@ -37,6 +37,22 @@ pub enum Anomaly {
     ReplicasDiffer,
     /// Two leaders in one epoch.
     LedTwice,
+    /// A record of a transaction that was never committed, read with `read_committed`.
+    AbortedRead,
+    /// A record read with `read_committed` before its commit.
+    OpenRead,
+    /// A transaction of which only a part is shown.
+    Torn,
+    /// A record of a committed transaction that a replica does not show.
+    TransactionLost,
+    /// A write or a commit of a fenced producer.
+    Unfenced,
+    /// A transaction that never ends.
+    Hanging,
+    /// An input of a chain without a committed output.
+    InputLost,
+    /// An input of a chain with several committed outputs.
+    InputDoubled,
 }
 
 /// An anomaly in a partition or topic.

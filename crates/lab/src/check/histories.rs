@@ -10,7 +10,7 @@ use super::Anomaly::{
 use super::script::history;
 
 #[track_caller]
-fn finds(script: &str, expected: &[Anomaly]) {
+pub(super) fn finds(script: &str, expected: &[Anomaly]) {
     let findings = super::check(&history(script));
     let found: BTreeSet<Anomaly> = findings.iter().map(|f| f.anomaly).collect();
     let expected: BTreeSet<Anomaly> = expected.iter().copied().collect();

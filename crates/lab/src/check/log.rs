@@ -1,8 +1,8 @@
 //! A history, grouped by partition.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use crate::history::{Event, Phase, Seen, Tp, Value, What};
+use crate::history::{Event, Phase, Seen, Tp, Txn, Value, What};
 
 /// All partitions of a history.
 #[derive(Debug, Default)]
@@ -18,6 +18,8 @@ pub(super) struct Log {
     pub(super) sends: Vec<Send>,
     pub(super) runs: Vec<Run>,
     pub(super) scans: Vec<Scan>,
+    /// The records of all scans with `read_committed`.
+    shown: Vec<Seen>,
     /// Offsets that were out of range for a reader.
     pub(super) out_of_range: Vec<i64>,
     pub(super) ends: Vec<End>,
@@ -43,6 +45,7 @@ pub(super) struct Send {
 #[derive(Debug)]
 pub(super) struct Run {
     pub(super) client: u32,
+    pub(super) is_read_committed: bool,
     pub(super) start: i64,
     pub(super) seen: Vec<Seen>,
 }
@@ -88,6 +91,7 @@ impl Log {
             sends: Vec::new(),
             runs: Vec::new(),
             scans: Vec::new(),
+            shown: Vec::new(),
             out_of_range: Vec::new(),
             ends: Vec::new(),
             leaders: Vec::new(),
@@ -104,7 +108,8 @@ impl Log {
     /// All records that readers and scans got.
     pub(super) fn all_seen(&self) -> impl Iterator<Item = &Seen> {
         let polled = self.runs.iter().flat_map(|run| &run.seen);
-        polled.chain(self.scans.iter().flat_map(|scan| scan.records.values()))
+        let scanned = self.scans.iter().flat_map(|scan| scan.records.values());
+        polled.chain(scanned).chain(&self.shown)
     }
 
     fn place(&mut self) {
@@ -130,6 +135,8 @@ struct Open {
     runs: HashMap<(Tp, u32), usize>,
     /// When a client requested the end offset.
     ends: HashMap<(Tp, u32), u64>,
+    /// The readers with `read_committed`.
+    isolated: HashSet<u32>,
 }
 
 impl Logs {
@@ -162,6 +169,7 @@ impl Logs {
                 open.runs.insert((Tp::clone(tp), event.client), runs.len());
                 runs.push(Run {
                     client: event.client,
+                    is_read_committed: open.isolated.contains(&event.client),
                     start: *offset,
                     seen: Vec::new(),
                 });
@@ -208,7 +216,10 @@ impl Logs {
                 leader: *leader,
                 isr: isr.clone(),
             }),
+            What::Txn(Txn::ReadsCommitted) => drop(open.isolated.insert(event.client)),
+            What::Txn(Txn::Scan { tp, records, .. }) => self.log(tp).shown.extend(records),
             What::Topic { .. }
+            | What::Txn(_)
             | What::Error { .. }
             | What::Fault { .. }
             | What::Member { .. }

@@ -19,6 +19,13 @@
 //! | `TopicConfused` | a topic id that returns after its deletion, or two existing topics with one name | M1 |
 //! | `ReplicasDiffer` | replicas with other bytes below the high watermark | R7 |
 //! | `LedTwice` | two leaders in one epoch; epochs of records that decrease; a leader that is not in the ISR | R8 |
+//! | `AbortedRead` | a record read with `read_committed` whose transaction was never committed | T2 |
+//! | `OpenRead` | a record read with `read_committed` before its commit was invoked | T2 |
+//! | `Torn` | a transaction of which one record was read and another is not shown at the end, whatever its producer was told | T1 |
+//! | `TransactionLost` | a record of an acknowledged commit that a replica does not show at the end | T3 |
+//! | `Unfenced` | a write or commit that began after a successor had the transactional id, and took effect | T4 |
+//! | `Hanging` | a last stable offset below the high watermark after the recovery and all timeouts | T6 |
+//! | `InputLost`, `InputDoubled` | an input of a consume-transform-produce chain with no committed output, or with several | T7 |
 //!
 //! [`claims`] counts the same of one producer's numbered records: lost, duplicated, out of order, moved (a duplicate of
 //! which one copy is gone) and vanished. [`replicas`] compares replicas while they work and [`files`] those of stopped
@@ -35,6 +42,7 @@ mod places;
 mod reads;
 pub mod replicas;
 mod topics;
+mod transactions;
 
 #[cfg(test)]
 mod brute;
@@ -44,6 +52,7 @@ mod histories;
 mod script;
 
 pub use finding::{Anomaly, Finding};
+pub use transactions::TransactionFigures;
 
 use crate::history::Event;
 use log::Logs;
@@ -60,6 +69,7 @@ pub fn check(history: &[Event]) -> Vec<Finding> {
     }
     groups::check(history, &logs, &mut findings);
     topics::check(history, &mut findings);
+    transactions::check(history, &logs, &mut findings);
     findings.sort();
     findings.dedup();
     findings

@@ -109,7 +109,8 @@ fn vanished(log: &Log, findings: &mut Vec<Finding>) {
     }
 }
 
-/// `Skipped`: a reader skips no record that others got, and never goes back.
+/// `Skipped`: a reader skips no record that others got, and never goes back. What a reader with `read_committed` may
+/// skip is checked with the transactions.
 fn skips_and_returns(log: &Log, run: &Run, findings: &mut Vec<Finding>) {
     let mut next = run.start;
     for seen in &run.seen {
@@ -118,10 +119,11 @@ fn skips_and_returns(log: &Log, run: &Run, findings: &mut Vec<Finding>) {
         if offset < next {
             let detail = format!("reader {client} expected {next} and was sent back to {offset}");
             findings.push(Finding::new(Anomaly::Skipped, &log.tp, subject, detail));
-        } else if let Some((between, _)) = log
-            .read
-            .range((Bound::Included(next), Bound::Excluded(offset)))
-            .next()
+        } else if !run.is_read_committed
+            && let Some((between, _)) = log
+                .read
+                .range((Bound::Included(next), Bound::Excluded(offset)))
+                .next()
         {
             let detail = format!("reader {client} went to {offset} past {between}");
             findings.push(Finding::new(Anomaly::Skipped, &log.tp, subject, detail));

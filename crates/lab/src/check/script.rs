@@ -7,11 +7,13 @@
 //! member CLIENT GROUP         owns CLIENT GROUP GENERATION TP,…         owners GROUP MEMBER:TP …
 //! commit CLIENT GROUP TP OFFSET   committed CLIENT GROUP TP OFFSET (or `refused`)   fetch, fetched likewise
 //! leader TP EPOCH NODE ISR    created|deleted|listed NAME ID             wait MS
+//! init CLIENT ID   inited CLIENT ID   begin CLIENT   finish CLIENT commit|abort   finished CLIENT commit|abort ok|fail|info
+//! isolated CLIENT  derived CLIENT INPUT OUTPUT   drained TP   settled REPLICA TP LSO HW   shown, as scan
 //! ```
 
 use std::collections::HashMap;
 
-use crate::history::{Event, Phase, Seen, TopicAct, Tp, Value, What};
+use crate::history::{Event, Phase, Seen, TopicAct, Tp, Txn, Value, What};
 
 const MS: u64 = 1_000_000;
 
@@ -71,12 +73,12 @@ impl Reader {
                 },
             ),
             "scan" => {
-                let (from, to) = words[3].split_once("..").expect("from..to");
+                let (from, to) = range(words[3]);
                 let what = What::Scan {
                     tp: tp(2),
                     replica: node(1),
-                    from: from.parse().expect("from"),
-                    to: to.parse().expect("to"),
+                    from,
+                    to,
                     records: all(4),
                 };
                 self.push(0, what);
@@ -145,7 +147,8 @@ impl Reader {
             "deleted" => self.topic(TopicAct::Deleted, tp(1), tp(2)),
             "listed" => self.topic(TopicAct::Listed, tp(1), tp(2)),
             "wait" => self.t_ns += words[1].parse::<u64>().expect("ms") * MS,
-            other => panic!("what is {other}?"),
+            "drained" => self.push(0, What::Txn(transaction(&words))),
+            _ => self.push(client(1), What::Txn(transaction(&words))),
         }
     }
 
@@ -169,6 +172,53 @@ impl Reader {
         self.events.push(Event { t_ns, client, what });
         self.t_ns += MS;
     }
+}
+
+fn transaction(words: &[&str]) -> Txn {
+    let number = |at: usize| words[at].parse::<i64>().expect("a number");
+    let replica = || words[1].parse().expect("a node");
+    let init = |phase| Txn::Init {
+        phase,
+        id: words[2].into(),
+    };
+    let end = |phase| Txn::End {
+        phase,
+        is_commit: words[2] == "commit",
+    };
+    match words[0] {
+        "init" => init(Phase::Invoke),
+        "inited" => init(Phase::Ok),
+        "begin" => Txn::Begin,
+        "finish" => end(Phase::Invoke),
+        "finished" => end(serde_json::from_value(words[3].into()).expect("a phase")),
+        "isolated" => Txn::ReadsCommitted,
+        "derived" => Txn::Derived {
+            input: value(words[2]),
+            output: value(words[3]),
+        },
+        "drained" => Txn::Drained {
+            inputs: vec![words[1].into()],
+        },
+        "settled" => Txn::Settled {
+            tp: words[2].into(),
+            replica: replica(),
+            last_stable_offset: number(3),
+            high_watermark: number(4),
+        },
+        "shown" => Txn::Scan {
+            tp: words[2].into(),
+            replica: replica(),
+            from: range(words[3]).0,
+            to: range(words[3]).1,
+            records: words[4..].iter().map(|word| seen(word)).collect(),
+        },
+        other => panic!("what is {other}?"),
+    }
+}
+
+fn range(word: &str) -> (i64, i64) {
+    let (from, to) = word.split_once("..").expect("from..to");
+    (from.parse().expect("from"), to.parse().expect("to"))
 }
 
 fn end(phase: Phase, tp: Tp, offset: Option<i64>) -> What {

@@ -5,6 +5,7 @@
 //! assign ─▶ poll, poll, poll …        the records that a reader got, in order
 //! scan                                after the recovery: all records of a replica
 //! member ─▶ owns ─▶ poll ─▶ commit    a reader that is a member of a group
+//! init ─▶ begin ─▶ send ─▶ end        a transactional producer: `Txn`
 //! ```
 //!
 //! Of a single producer's numbered records a [`Ledger`] is enough, which takes far less memory.
@@ -14,6 +15,7 @@
 
 mod ledger;
 mod recorder;
+mod transaction;
 
 use std::sync::Arc;
 
@@ -21,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 pub use ledger::{Answer, Entry, Ledger, PartitionLedger, RECORDS_MAX};
 pub use recorder::Recorder;
+pub use transaction::Txn;
 
 /// A partition by name, such as `t-0`. If a topic is deleted and created again, its partitions get a new name here.
 pub type Tp = Arc<str>;
@@ -195,6 +198,8 @@ pub enum What {
         /// The members with their partitions, by member id.
         members: Vec<(String, Vec<Tp>)>,
     },
+    /// An event of transactions.
+    Txn(Txn),
     /// A fault started or ended.
     Fault {
         /// The name of the fault.

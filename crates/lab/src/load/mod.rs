@@ -11,8 +11,10 @@ pub mod numbered;
 mod pace;
 mod producer;
 mod reader;
+mod replica;
 pub mod scan;
 mod spec;
+pub mod stable;
 mod value;
 mod watcher;
 
@@ -27,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 pub use answers::Answers;
 pub use pace::Pace;
 pub use spec::LoadSpec;
-pub use value::{from_bytes, of_java};
+pub use value::{from_bytes, of_java, to_bytes};
 
 use crate::cluster::rack;
 use crate::history::Recorder;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use client::{Address, Consumer, ConsumerConfig};
+use client::{Address, Consumer, ConsumerConfig, IsolationLevel};
 use tokio_util::sync::CancellationToken;
 use types::ErrorCode;
 
 use super::spec::LoadSpec;
 use super::value::from_bytes;
 use crate::clients::connect;
-use crate::history::{Recorder, Seen, What};
+use crate::history::{Recorder, Seen, Txn, What};
 
 const POLL: Duration = Duration::from_millis(200);
 /// The pause after an error that the consumer does not retry.
@@ -28,13 +28,17 @@ pub(super) async fn run(
 ) -> Result<()> {
     let id = recorder.new_client();
     let client = connect(bootstrap, &format!("reader-{id}")).await?;
-    let config = ConsumerConfig {
+    let mut config = ConsumerConfig {
         // A position that was reached by reading must never be out of range.
         reset: None,
         fetch_wait_max: POLL,
         rack,
         ..ConsumerConfig::default()
     };
+    if spec.is_read_committed {
+        config.isolation_level = IsolationLevel::ReadCommitted;
+        recorder.record(id, What::Txn(Txn::ReadsCommitted));
+    }
     let mut reader = Reader {
         spec,
         recorder,

@@ -25,6 +25,8 @@ pub struct LoadSpec {
     pub reader_count: u32,
     /// Whether readers have racks: the first reader that of broker 1, and so on.
     pub has_racks: bool,
+    /// Whether readers read with `read_committed`.
+    pub is_read_committed: bool,
     /// `delivery.timeout.ms` of the producers, which is longer than any fault.
     pub delivery_timeout: Duration,
 }
@@ -42,6 +44,7 @@ impl LoadSpec {
             value_bytes: 100,
             reader_count: 2,
             has_racks: false,
+            is_read_committed: false,
             delivery_timeout: Duration::from_secs(60),
         }
     }

@@ -3,7 +3,8 @@
 use crate::history::Value;
 
 /// The text of a value: sixteen hexadecimal digits, then padding.
-pub(super) fn to_bytes(value: Value, len: usize) -> bytes::Bytes {
+#[must_use]
+pub fn to_bytes(value: Value, len: usize) -> bytes::Bytes {
     let mut text = format!("{value:016x}");
     text.extend(std::iter::repeat_n('.', len.saturating_sub(text.len())));
     text.into_bytes().into()

@@ -1,0 +1,115 @@
+//! All of a transaction or nothing, and nothing before its commit: `AbortedRead`, `OpenRead`, `Torn` and
+//! `TransactionLost`. With `read_committed` also `Skipped`, and `Lost` for records outside transactions.
+
+use std::collections::BTreeSet;
+
+use super::super::finding::{Anomaly, Finding};
+use super::super::log::{Log, Logs};
+use super::views::Views;
+use super::writes::{Outcome, Transaction, Writes};
+
+pub(super) fn check(
+    writes: &Writes<'_>,
+    views: &Views<'_>,
+    logs: &Logs,
+    findings: &mut Vec<Finding>,
+) {
+    for transaction in &writes.transactions {
+        only_after_the_commit(transaction, views, findings);
+        all_or_nothing(transaction, views, findings);
+    }
+    for log in logs.logs.values() {
+        plain_records_are_shown(log, writes, views, findings);
+        readers_skip_only_what_is_aborted(log, writes, views, findings);
+    }
+}
+
+fn only_after_the_commit(
+    transaction: &Transaction<'_>,
+    views: &Views<'_>,
+    findings: &mut Vec<Finding>,
+) {
+    for record in &transaction.records {
+        let Some(read_ns) = views.first_read_ns.get(&record.value) else {
+            continue;
+        };
+        let (anomaly, when) = match (transaction.outcome, transaction.commit_ns) {
+            (Outcome::Aborted, _) => (Anomaly::AbortedRead, "although it was never committed"),
+            (_, Some(commit_ns)) if *read_ns < commit_ns => {
+                (Anomaly::OpenRead, "before its commit was invoked")
+            }
+            _ => continue,
+        };
+        let detail = format!("{:x} of {transaction} was read {when}", record.value);
+        findings.push(Finding::new(anomaly, record.tp, record.value, detail));
+    }
+}
+
+fn all_or_nothing(transaction: &Transaction<'_>, views: &Views<'_>, findings: &mut Vec<Finding>) {
+    let mut records = transaction.records.iter();
+    let shown = records.find(|record| views.was_read(record.value));
+    for record in &transaction.records {
+        let replicas = views.lacking(record.tp, record.value, record.offset);
+        if replicas.is_empty() {
+            continue;
+        }
+        let lack = format!("replicas {replicas:?} do not show {:x}", record.value);
+        let mut find = |anomaly, detail| {
+            findings.push(Finding::new(anomaly, record.tp, record.value, detail));
+        };
+        if transaction.outcome == Outcome::Committed {
+            let detail = format!("{transaction} was committed, but {lack}");
+            find(Anomaly::TransactionLost, detail);
+        }
+        if let Some(shown) = shown.filter(|_| transaction.outcome != Outcome::Aborted) {
+            let (value, tp) = (shown.value, shown.tp);
+            let detail = format!("{value:x} of {transaction} was read in {tp}, but {lack}");
+            find(Anomaly::Torn, detail);
+        }
+    }
+}
+
+fn plain_records_are_shown(
+    log: &Log,
+    writes: &Writes<'_>,
+    views: &Views<'_>,
+    findings: &mut Vec<Finding>,
+) {
+    let acked = log.sends.iter().filter(|send| send.is_ok());
+    for send in acked.filter(|send| writes.of(send.value).is_none()) {
+        let value = send.value;
+        let replicas = views.lacking(&log.tp, value, send.offset);
+        if !replicas.is_empty() {
+            let detail =
+                format!("replicas {replicas:?} hide {value:x}, which is in no transaction");
+            findings.push(Finding::new(Anomaly::Lost, &log.tp, value, detail));
+        }
+    }
+}
+
+fn readers_skip_only_what_is_aborted(
+    log: &Log,
+    writes: &Writes<'_>,
+    views: &Views<'_>,
+    findings: &mut Vec<Finding>,
+) {
+    let is_due = |value: &u64| {
+        let outcome = writes.of(*value).map(|transaction| transaction.outcome);
+        outcome != Some(Outcome::Aborted) && views.was_read(*value)
+    };
+    let placed = log.placed.iter();
+    let due = placed.filter(|(_, values)| values.iter().any(is_due));
+    let due: BTreeSet<i64> = due.map(|(offset, _)| *offset).collect();
+    for run in log.runs.iter().filter(|run| run.is_read_committed) {
+        let mut next = run.start;
+        for seen in &run.seen {
+            let (client, offset) = (run.client, seen.offset);
+            if let Some(between) = due.range(next..offset.max(next)).next() {
+                let subject = format!("{client} at {offset}");
+                let detail = format!("reader {client} went to {offset} past {between}");
+                findings.push(Finding::new(Anomaly::Skipped, &log.tp, subject, detail));
+            }
+            next = offset + 1;
+        }
+    }
+}
