@@ -95,6 +95,16 @@ pub async fn coordinator(admin: &Admin, group: &str) -> Result<i32> {
     }
 }
 
+/// Node id of the broker that coordinates a transactional id.
+///
+/// # Errors
+/// No coordinator knows the id.
+pub async fn transaction_coordinator(admin: &Admin, transactional_id: &str) -> Result<i32> {
+    let mut described = admin.describe_transactions(&[transactional_id]).await?;
+    let described = described.remove(transactional_id).context("no answer")?;
+    Ok(described?.coordinator)
+}
+
 /// Starts to move a partition to these replicas.
 ///
 /// # Errors

@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::check::Anomaly;
+use lab::check::{Anomaly, TransactionFigures};
 use lab::cluster::Target;
 use lab::history::Tp;
 use lab::load::LoadSpec;
@@ -14,7 +14,8 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::admin::{active_controller, leader};
 use crate::fault::{Dice, Marks, Plan};
 use crate::load::group::{GroupSpec, Program, Protocol};
-use crate::run::{RESUMES_WITHIN, Run, Verdict, keeps_all};
+use crate::load::transactions::brisk;
+use crate::run::{LOST, RESUMES_WITHIN, Run, Verdict, keeps_all};
 
 /// The time limit for finding the leaders: in a broken cluster no broker answers.
 const MARKS_WITHIN: Duration = Duration::from_millis(700);
@@ -23,27 +24,42 @@ const MEMBERS: usize = 2;
 /// The time limit of one run, including its recovery.
 const RUN_AT_MOST: Duration = Duration::from_secs(400);
 
+/// What the clients of a run do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Work {
+    /// Idempotent producers, readers and two groups.
+    Records,
+    /// Transactions, whose producers have faults, too, beside a trickle of records.
+    Transactions,
+}
+
 /// The result of one run.
 #[derive(Debug)]
 pub struct Outcome {
     /// The seed of the run.
     pub seed: u64,
+    /// What the clients did.
+    pub work: Work,
     /// The cluster and the kinds of faults.
     pub plan: Plan,
     /// The verdict, or an error if the cluster did not recover.
     pub verdict: Result<Verdict, String>,
 }
 
-/// Plays one run: faults for `length`, then recovery and the checks.
+/// Plays one run: faults for `length`, then recovery and the checks. Without `work`, odd seeds have transactions.
 ///
 /// The folders of runs with findings or errors are kept. The error or the printed outcome names them.
-pub async fn play(target: &Target, seed: u64, length: Duration) -> Outcome {
+pub async fn play(target: &Target, seed: u64, work: Option<Work>, length: Duration) -> Outcome {
+    let work = work.unwrap_or(match seed % 2 {
+        0 => Work::Records,
+        _ => Work::Transactions,
+    });
     let mut dice = Dice::new(seed);
     let plan = dice.plan();
     let mut run = None;
     let played = timeout(
         RUN_AT_MOST,
-        inject_faults(&mut run, target, &mut dice, &plan, length),
+        inject_faults(&mut run, target, &mut dice, &plan, work, length),
     )
     .await;
     let verdict = match played {
@@ -64,6 +80,7 @@ pub async fn play(target: &Target, seed: u64, length: Duration) -> Outcome {
     };
     Outcome {
         seed,
+        work,
         plan,
         verdict,
     }
@@ -74,8 +91,49 @@ async fn inject_faults(
     target: &Target,
     dice: &mut Dice,
     plan: &Plan,
+    work: Work,
     length: Duration,
 ) -> Result<Verdict> {
+    let run = match work {
+        Work::Records => start_records(run, target, plan).await?,
+        Work::Transactions => start_transactions(run, target, plan, dice).await?,
+    };
+    let until = Instant::now() + length;
+    while Instant::now() < until {
+        let marks = timeout(MARKS_WITHIN, marks(run)).await.unwrap_or_default();
+        let (kind, fault) = dice.fault(plan, marks);
+        let blows = match work {
+            Work::Records => Vec::new(),
+            Work::Transactions => dice.blows(),
+        };
+        for (seat, blow) in &blows {
+            run.breaks(blow.name());
+            run.transactions()?.strike(*seat, *blow).await?;
+        }
+        run.breaks(kind.name());
+        fault.apply(run).await?;
+        run.heals(kind.name());
+        sleep(dice.pause()).await;
+        if !blows.is_empty() {
+            run.transactions()?.release().await?;
+            blows.iter().for_each(|(_, blow)| run.heals(blow.name()));
+        }
+        if dice.chance(0.5) {
+            run.until_acked(RESUMES_WITHIN).await?;
+            if work == Work::Transactions {
+                run.transactions()?.until_committed(RESUMES_WITHIN).await?;
+            }
+        }
+    }
+    run.cluster.proxy().rules().clear_all();
+    run.finish().await
+}
+
+async fn start_records<'a>(
+    run: &'a mut Option<Run>,
+    target: &Target,
+    plan: &Plan,
+) -> Result<&'a mut Run> {
     let run = run.insert(Run::start(target, plan.layout.clone()).await?);
     run.add_load(LoadSpec {
         value_bytes: plan.value_bytes,
@@ -93,20 +151,29 @@ async fn inject_faults(
             group.join(Program::Own).await?;
         }
     }
-    let until = Instant::now() + length;
-    while Instant::now() < until {
-        let marks = timeout(MARKS_WITHIN, marks(run)).await.unwrap_or_default();
-        let (kind, fault) = dice.fault(plan, marks);
-        run.breaks(kind.name());
-        fault.apply(run).await?;
-        run.heals(kind.name());
-        sleep(dice.pause()).await;
-        if dice.chance(0.5) {
-            run.until_acked(RESUMES_WITHIN).await?;
-        }
-    }
-    run.cluster.proxy().rules().clear_all();
-    run.finish().await
+    Ok(run)
+}
+
+async fn start_transactions<'a>(
+    run: &'a mut Option<Run>,
+    target: &Target,
+    plan: &Plan,
+    dice: &mut Dice,
+) -> Result<&'a mut Run> {
+    let run = run.insert(Run::start(target, brisk(plan.layout.clone())).await?);
+    run.add_load(LoadSpec {
+        producer_count: 1,
+        rate: 50,
+        reader_count: 0,
+        ..LoadSpec::new("t", plan.partition_count)
+    })
+    .await?;
+    let protocol = match dice.chance(0.5) {
+        true => Protocol::Classic,
+        false => Protocol::Consumer,
+    };
+    run.add_transactions(protocol).await?;
+    Ok(run)
 }
 
 async fn marks(run: &Run) -> Marks {
@@ -127,6 +194,7 @@ pub struct Sum {
     faults: BTreeMap<Tp, usize>,
     acked: usize,
     unknown: usize,
+    transactions: TransactionFigures,
     lost: usize,
     duplicates: usize,
     out_of_order: usize,
@@ -147,6 +215,7 @@ impl Sum {
         }
         self.acked += verdict.figures.acked;
         self.unknown += verdict.figures.unknown;
+        self.transactions += verdict.figures.transactions;
         self.gap_ns = self.gap_ns.max(verdict.figures.gap_ns);
         let (lost, duplicates) = (lost(verdict), verdict.count(&[Anomaly::Duplicated]));
         let out_of_order = verdict.count(&OUT_OF_ORDER);
@@ -169,7 +238,6 @@ impl Sum {
     }
 }
 
-const LOST: [Anomaly; 3] = [Anomaly::PassedOver, Anomaly::Lost, Anomaly::Vanished];
 const OUT_OF_ORDER: [Anomaly; 3] = [Anomaly::Skipped, Anomaly::OutOfOrder, Anomaly::Overtaken];
 
 fn lost(verdict: &Verdict) -> usize {
@@ -185,7 +253,7 @@ impl fmt::Display for Outcome {
         };
         write!(
             f,
-            "SEED={} {} [{controllers}, {} partitions{}]: ",
+            "SEED={} {} [{controllers}, {} partitions{}{}]: ",
             self.seed,
             kinds.join("+"),
             self.plan.partition_count,
@@ -193,6 +261,10 @@ impl fmt::Display for Outcome {
                 ", racks"
             } else {
                 ""
+            },
+            match self.work {
+                Work::Records => "",
+                Work::Transactions => ", transactions",
             }
         )?;
         match &self.verdict {
@@ -224,6 +296,7 @@ impl fmt::Display for Sum {
             "acknowledged  {} ({} sends without an answer)",
             self.acked, self.unknown
         )?;
+        writeln!(f, "transactions  {}", self.transactions)?;
         writeln!(f, "lost          {}", self.lost)?;
         writeln!(f, "duplicates    {}", self.duplicates)?;
         writeln!(f, "out of order  {}", self.out_of_order)?;

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, bail};
 use client::Admin;
 use lab::check::figures::{Figures, figures};
 use lab::check::files::{self, Replica};
-use lab::check::{self, Finding};
+use lab::check::{self, Anomaly, Finding};
 use lab::cluster::{Cluster, Layout, Target};
 use lab::history::{Recorder, TopicAct, Tp, What};
 use lab::load::scan::{end_offset, scan};
@@ -17,7 +17,8 @@ use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 
 use crate::admin::create_topic;
-use crate::load::group::{Group, GroupSpec};
+use crate::load::group::{Group, GroupSpec, Protocol};
+use crate::load::transactions::{self, Transactions};
 
 /// The time limit until records are acknowledged again after any fault. It is longer than Kafka's session timeout.
 pub(crate) const RESUMES_WITHIN: Duration = Duration::from_secs(40);
@@ -32,6 +33,13 @@ const WARM_UP: Duration = Duration::from_millis(500);
 /// The largest number of findings and errors that are printed.
 const SHOWN_MAX: usize = 20;
 const LOOK_EVERY: Duration = Duration::from_millis(20);
+/// The anomalies that are the loss of an acknowledged record.
+pub(crate) const LOST: [Anomaly; 4] = [
+    Anomaly::PassedOver,
+    Anomaly::Lost,
+    Anomaly::Vanished,
+    Anomaly::TransactionLost,
+];
 
 /// A running cluster with its load.
 #[derive(Debug)]
@@ -42,6 +50,7 @@ pub struct Run {
     pub recorder: Recorder,
     loads: Vec<Load>,
     groups: Vec<Group>,
+    transactions: Option<Transactions>,
 }
 
 /// The result of a run.
@@ -64,6 +73,7 @@ impl Run {
             recorder: Recorder::new(),
             loads: Vec::new(),
             groups: Vec::new(),
+            transactions: None,
         })
     }
 
@@ -131,6 +141,33 @@ impl Run {
     /// The groups, in the order in which they were added.
     pub fn groups(&mut self) -> &mut [Group] {
         &mut self.groups
+    }
+
+    /// Creates two topics and starts transactions on them. `protocol` is that of the chain's group. Returns once every
+    /// producer has committed.
+    ///
+    /// # Errors
+    /// A topic is refused, or a producer does not commit.
+    pub async fn add_transactions(&mut self, protocol: Protocol) -> Result<()> {
+        let bootstrap = self.cluster.bootstrap();
+        for spec in transactions::loads(self.cluster.layout().has_racks) {
+            self.create(&spec).await?;
+            self.loads
+                .push(Load::start(spec, &bootstrap, &self.recorder));
+        }
+        let started = Transactions::start(protocol, &bootstrap, &self.recorder, self.cluster.dir());
+        let transactions = self.transactions.insert(started.await?);
+        transactions.until_committed(RESUMES_WITHIN).await
+    }
+
+    /// The transactional producers.
+    ///
+    /// # Errors
+    /// The run has none.
+    pub fn transactions(&mut self) -> Result<&mut Transactions> {
+        self.transactions
+            .as_mut()
+            .context("the run has no transactions")
     }
 
     async fn create(&self, spec: &LoadSpec) -> Result<String> {
@@ -205,7 +242,10 @@ impl Run {
     /// That does not happen in time.
     pub async fn until_in_sync(&mut self) -> Result<()> {
         let topics: Vec<String> = self.topics();
-        let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
+        let mut topics: Vec<&str> = topics.iter().map(String::as_str).collect();
+        if self.transactions.is_some() {
+            topics.extend(transactions::INTERNAL);
+        }
         self.cluster.wait_for(&topics, IN_SYNC_WITHIN).await
     }
 
@@ -222,6 +262,9 @@ impl Run {
     pub async fn finish(&mut self) -> Result<Verdict> {
         self.until_in_sync().await?;
         self.until_acked(WRITTEN_WITHIN).await?;
+        if let Some(transactions) = &mut self.transactions {
+            transactions.until_committed(RESUMES_WITHIN).await?;
+        }
         let mut specs = Vec::new();
         for load in std::mem::take(&mut self.loads) {
             specs.push(load.spec().clone());
@@ -232,6 +275,9 @@ impl Run {
         }
         let mut findings = Vec::new();
         let admin = self.admin().await?;
+        if let Some(transactions) = self.transactions.take() {
+            transactions.finish(&admin).await?;
+        }
         for spec in &specs {
             scan(&admin, spec, &self.recorder).await?;
             findings.extend(self.compare_files(&admin, spec).await?);
@@ -278,13 +324,12 @@ impl Verdict {
     /// Whether an acknowledged record is lost.
     #[must_use]
     pub fn is_lossy(&self) -> bool {
-        use check::Anomaly::{Lost, PassedOver, Vanished};
-        self.count(&[PassedOver, Lost, Vanished]) > 0
+        self.count(&LOST) > 0
     }
 
     /// The number of anomalies of these kinds.
     #[must_use]
-    pub fn count(&self, checks: &[check::Anomaly]) -> usize {
+    pub fn count(&self, checks: &[Anomaly]) -> usize {
         let mine = self.findings.iter().filter(|f| checks.contains(&f.anomaly));
         mine.count()
     }
@@ -306,6 +351,12 @@ impl fmt::Display for Verdict {
         if figures.committed > 0 {
             let (committed, asked) = (figures.committed, figures.asked);
             write!(f, ", {committed} places committed, {asked} asked for")?;
+        }
+        if figures.transactions.inits > 0 {
+            write!(f, ", transactions: {}", figures.transactions)?;
+        }
+        for kind in self.findings.chunk_by(|a, b| a.anomaly == b.anomaly) {
+            write!(f, "\n  {} x {:?}", kind.len(), kind[0].anomaly)?;
         }
         for (error, count) in figures.errors.iter().take(SHOWN_MAX) {
             write!(f, "\n  {count} x {error}")?;

@@ -2,11 +2,11 @@
 //!
 //! | variable | default | |
 //! |---|---|---|
-//! | `DURATION` | 120 | seconds; no run begins after them |
 //! | `DURATION` | 120 | seconds; no run starts after them |
 //! | `RUNS` | none | the largest number of runs |
 //! | `RUN_SECONDS` | 30 | duration of the faults in one run |
 //! | `SEED` | the time | seed of the first run; each later run has the next one |
+//! | `LOAD` | `transactions` for odd seeds, else `records` | what the clients do |
 //!
 //! Exit codes: 0 no finding, 1 findings, 2 an invalid setting, 11 an acknowledged record is lost.
 
@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use cluster_tests::chaos::{Sum, play};
+use cluster_tests::chaos::{Sum, Work, play};
 use lab::cluster::{Kind, Target};
 use tokio::time::Instant;
 use types::{Clock as _, SystemClock};
@@ -26,6 +26,7 @@ struct Settings {
     runs: u64,
     length: Duration,
     seed: u64,
+    work: Option<Work>,
     target: Target,
 }
 
@@ -56,7 +57,7 @@ async fn run(settings: &Settings) -> ExitCode {
     for seed in settings.seed..settings.seed.saturating_add(settings.runs) {
         // Ctrl-C ends the current run and its processes.
         let outcome = tokio::select! {
-            outcome = play(&settings.target, seed, settings.length) => outcome,
+            outcome = play(&settings.target, seed, settings.work, settings.length) => outcome,
             _ = tokio::signal::ctrl_c() => break,
         };
         say(&outcome.to_string());
@@ -79,12 +80,19 @@ fn settings() -> Result<Settings> {
         Some("kafka") => Kind::ApacheKafka,
         Some(other) => bail!("TARGET={other}: raudal or kafka"),
     };
+    let work = match text("LOAD").as_deref() {
+        None => None,
+        Some("records") => Some(Work::Records),
+        Some("transactions") => Some(Work::Transactions),
+        Some(other) => bail!("LOAD={other}: records or transactions"),
+    };
     let clock_seed = u64::try_from(SystemClock::new().wall_ms()).unwrap_or(1);
     Ok(Settings {
         duration: Duration::from_secs(number("DURATION")?.unwrap_or(120)),
         runs: number("RUNS")?.unwrap_or(u64::MAX),
         length: Duration::from_secs(number("RUN_SECONDS")?.unwrap_or(30)),
         seed: number("SEED")?.unwrap_or(clock_seed),
+        work,
         target: Target::find(target).map_err(anyhow::Error::msg)?,
     })
 }

@@ -1,6 +1,6 @@
 //! A group member that uses Raudal's own client, for the tests of groups. It prints one event per line until its
 //! standard input ends. `tests/interop/README.md` describes the request and the events, which all member programs
-//! share.
+//! share. With `transact` instead of `member` as its first argument it is a transactional producer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
@@ -12,6 +12,7 @@ use client::group::{Assignor, Change, Selection};
 use client::{
     Address, Client, Config, ConsumerConfig, GroupConfig, GroupConsumer, GroupProtocol, Reset,
 };
+use cluster_tests::load::transactions::worker;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::TopicPartition;
@@ -69,7 +70,20 @@ async fn run() -> Result<()> {
     let mut request = String::new();
     std::io::stdin().read_line(&mut request)?;
     let mut over = tokio::task::spawn_blocking(|| std::io::stdin().lines().for_each(drop));
-    let mut member = Member::join(bootstrap, serde_json::from_str(&request)?).await?;
+    let config = Config {
+        client_id: "member".to_owned(),
+        request_timeout: REQUEST_TIMEOUT,
+        connect_timeout: REQUEST_TIMEOUT,
+        api_timeout: API_TIMEOUT,
+        ..Config::new(bootstrap)
+    };
+    if std::env::args()
+        .nth(1)
+        .is_some_and(|role| role == "transact")
+    {
+        return worker::run(config, &request, || over.is_finished()).await;
+    }
+    let mut member = Member::join(config, serde_json::from_str(&request)?).await?;
     loop {
         tokio::select! {
             _over = &mut over => break,
@@ -83,14 +97,7 @@ async fn run() -> Result<()> {
 }
 
 impl Member {
-    async fn join(bootstrap: Vec<Address>, request: Request) -> Result<Self> {
-        let config = Config {
-            client_id: "member".to_owned(),
-            request_timeout: REQUEST_TIMEOUT,
-            connect_timeout: REQUEST_TIMEOUT,
-            api_timeout: API_TIMEOUT,
-            ..Config::new(bootstrap)
-        };
+    async fn join(config: Config, request: Request) -> Result<Self> {
         let session = Duration::from_millis(request.session_ms);
         let group = GroupConfig {
             group_id: request.group,

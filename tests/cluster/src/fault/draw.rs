@@ -9,9 +9,12 @@ use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::{Fault, Kind};
+use crate::load::transactions::{Blow, SEAT_COUNT};
 
 /// The largest number of kinds of faults in one run.
 const KINDS_MAX: usize = 3;
+/// The share of the transactional producers that are struck together with a fault of the cluster.
+const STRUCK_SHARE: f64 = 0.25;
 const DELAY_MS: std::ops::Range<u64> = 20..400;
 const THROTTLE: std::ops::Range<u64> = 20_000..500_000;
 /// From a short delay to far more than a session timeout.
@@ -87,6 +90,15 @@ impl Dice {
         let kind = kind.unwrap_or(Kind::Kill);
         let fault = self.fault_of(kind, &plan.layout, plan.partition_count, marks);
         (kind, fault)
+    }
+
+    /// Draws the transactional producers that are struck, by their seats, and how.
+    pub fn blows(&mut self) -> Vec<(usize, Blow)> {
+        let blow = |seat| {
+            let blow = *Blow::ALL.choose(&mut self.random)?;
+            self.chance(STRUCK_SHARE).then_some((seat, blow))
+        };
+        (0..SEAT_COUNT).filter_map(blow).collect()
     }
 
     /// Draws a pause between two faults.

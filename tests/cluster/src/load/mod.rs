@@ -5,9 +5,12 @@
 //! java:   Apache Kafka's own producer
 //! light:  idle members by the thousand
 //! places: groups without members, whose offsets are committed all the time
+//! transactions: writers and a consume-transform-produce chain in their own processes, with both protocols
 //! ```
 
 pub mod group;
 pub mod java;
 pub mod light;
 pub mod places;
+mod process;
+pub mod transactions;

@@ -12,6 +12,7 @@ mod restarts;
 mod restores;
 mod sabotage;
 mod topics;
+mod transactions;
 mod upgrades;
 
 use std::pin::Pin;
@@ -205,6 +206,18 @@ pub fn all() -> Vec<Scenario> {
             is_beyond_kafka
         ),
         scenario!(
+            transactions::transactions_survive_their_coordinator_and_their_producers,
+            is_quick
+        ),
+        scenario!(transactions::transactions_survive_the_death_of_each_coordinator_and_of_a_leader),
+        scenario!(
+            transactions::transactions_survive_coordinators_and_leaders_that_come_back_from_a_stop
+        ),
+        scenario!(
+            transactions::producers_that_are_killed_suspended_and_replaced_leave_whole_transactions
+        ),
+        scenario!(transactions::transactions_survive_the_death_of_the_whole_cluster),
+        scenario!(
             upgrades::a_cluster_is_upgraded_node_by_node_and_loses_nothing,
             is_quick,
             needs_former
@@ -216,6 +229,10 @@ pub fn all() -> Vec<Scenario> {
         ),
         scenario!(
             sabotage::a_batch_altered_in_one_replica_is_found,
+            is_sabotage
+        ),
+        scenario!(
+            sabotage::commits_that_one_partition_takes_for_aborts_are_found,
             is_sabotage
         ),
     ]

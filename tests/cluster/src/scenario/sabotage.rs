@@ -5,14 +5,19 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use bytes::Bytes;
 use lab::cluster::{Layout, Target};
-use protocol::records::{Batch, split_batches};
+use protocol::records::{Batch, ControlRecord, Outcome, split_batches};
 
+use super::transactions;
+use crate::load::group::Protocol;
+use crate::load::transactions::INPUT;
 use crate::run::Run;
 
 /// The position of the largest timestamp in a batch, which these checks ignore, and of the checksum, which covers all
 /// bytes after it.
 const MAX_TIMESTAMP_AT: usize = 35;
 const CRC_AT: usize = 17;
+/// The files of a partition that recovery makes from its segments.
+const DERIVED: [&str; 4] = ["index", "timeindex", "txnindex", "snapshot"];
 
 /// All replicas lose the same records, as in a power failure.
 pub(super) async fn records_cut_off_every_replica_are_found_missing(
@@ -23,7 +28,7 @@ pub(super) async fn records_cut_off_every_replica_are_found_missing(
     run.breaks("sabotage");
     run.cluster.kill_all().await?;
     for id in run.cluster.brokers() {
-        let file = segment(run.cluster.data_dir(id))?;
+        let file = segment(&run.cluster.data_dir(id).join("t-0"))?;
         let batches = read(&file)?;
         let kept: Vec<u8> = batches[..batches.len() / 2]
             .iter()
@@ -42,7 +47,7 @@ pub(super) async fn a_batch_altered_in_one_replica_is_found(
     let run = run.insert(Run::with_load(target, Layout::default(), 1).await?);
     run.breaks("sabotage");
     run.cluster.kill_all().await?;
-    let file = segment(run.cluster.data_dir(1))?;
+    let file = segment(&run.cluster.data_dir(1).join("t-0"))?;
     let mut bytes = std::fs::read(&file)?;
     let first = read(&file)?.first().context("a batch")?.bytes.len();
     let batch = bytes.get_mut(..first).context("a batch")?;
@@ -53,6 +58,52 @@ pub(super) async fn a_batch_altered_in_one_replica_is_found(
     restart(run)
 }
 
+/// All replicas of one partition have aborted what the coordinator has committed. They agree, and no record is missing.
+pub(super) async fn commits_that_one_partition_takes_for_aborts_are_found(
+    run: &mut Option<Run>,
+    target: &Target,
+) -> Result<()> {
+    let run = transactions::begin(run, target, Protocol::Consumer).await?;
+    for _ in 0..5 {
+        transactions::until_committed(run).await?;
+    }
+    run.breaks("sabotage");
+    run.cluster.kill_all().await?;
+    for id in run.cluster.brokers() {
+        let dir = run.cluster.data_dir(id).join(format!("{INPUT}-0"));
+        let (file, mut bytes) = (segment(&dir)?, Vec::new());
+        for batch in read(&file)? {
+            bytes.extend(as_abort(&batch)?);
+        }
+        std::fs::write(&file, bytes)?;
+        for entry in std::fs::read_dir(&dir)? {
+            let path = entry?.path();
+            if DERIVED
+                .iter()
+                .any(|kind| path.extension() == Some(kind.as_ref()))
+            {
+                std::fs::remove_file(path)?;
+            }
+        }
+    }
+    restart(run)
+}
+
+/// The same batch, unless it is a marker.
+fn as_abort(batch: &Batch) -> Result<Vec<u8>> {
+    let Some(ControlRecord::EndTxn(mut marker)) = batch.control_record()? else {
+        return Ok(batch.bytes.to_vec());
+    };
+    marker.outcome = Outcome::Abort;
+    let header = &batch.header;
+    let abort = marker.to_batch(
+        header.producer_id,
+        header.producer_epoch,
+        header.max_timestamp,
+    )?;
+    Ok([&batch.bytes[..CRC_AT], &abort.bytes[CRC_AT..]].concat())
+}
+
 fn restart(run: &mut Run) -> Result<()> {
     for id in run.cluster.layout().node_ids() {
         run.cluster.start_node(id)?;
@@ -61,8 +112,8 @@ fn restart(run: &mut Run) -> Result<()> {
     Ok(())
 }
 
-fn segment(data_dir: &Path) -> Result<PathBuf> {
-    let mut entries = std::fs::read_dir(data_dir.join("t-0"))?.flatten();
+fn segment(dir: &Path) -> Result<PathBuf> {
+    let mut entries = std::fs::read_dir(dir)?.flatten();
     let is_segment = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "log");
     entries
         .find_map(|entry| Some(entry.path()).filter(is_segment))

@@ -3,43 +3,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result};
 use client::Address;
-use lab::cluster::tail;
 use lab::history::{Phase, Recorder, Seen, Tp, What};
 use lab::load::{LoadSpec, from_bytes};
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
 use serde_json::json;
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
-use tokio::process::{Child, ChildStdin, ChildStdout, Command};
-use tokio::task::JoinHandle;
-use tokio::time::timeout;
+use tokio::process::Command;
 
 use super::{GroupSpec, SESSION};
-
-/// The time limit for a member to leave the group.
-const LEFT_WITHIN: Duration = Duration::from_secs(40);
-const TAIL_LINES: usize = 5;
+use crate::load::process::Process;
 
 /// A member in its own process. Dropping it kills the process.
 #[derive(Debug)]
 pub(super) struct Member {
-    child: Child,
-    pid: Option<Pid>,
-    /// The member leaves the group when its standard input is closed.
-    stdin: Option<ChildStdin>,
-    listening: Option<JoinHandle<()>>,
+    pub(super) process: Process,
     /// The partitions that the member owns.
     owned: Arc<Mutex<BTreeSet<i32>>>,
     id: u32,
-    log: PathBuf,
 }
 
 /// A line of output. Each has one of these fields.
@@ -56,28 +41,17 @@ struct Line {
 
 impl Member {
     pub(super) async fn start(
-        mut command: Command,
+        command: Command,
         log: &Path,
         spec: &GroupSpec,
         load: &LoadSpec,
         bootstrap: &[Address],
         recorder: &Recorder,
     ) -> Result<Self> {
-        let addresses: Vec<String> = bootstrap.iter().map(ToString::to_string).collect();
-        let mut child = command
-            .arg(addresses.join(","))
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(std::fs::File::create(log)?)
-            .kill_on_drop(true)
-            .spawn()?;
         let request = json!({
             "group": spec.name, "topic": load.topic, "protocol": spec.protocol.name(),
             "assignor": spec.protocol.assignor(), "session_ms": u64::try_from(SESSION.as_millis())?,
         });
-        let mut stdin = child.stdin.take().context("it is piped")?;
-        stdin.write_all(format!("{request}\n").as_bytes()).await?;
-        let stdout = child.stdout.take().context("it is piped")?;
         let id = recorder.new_client();
         let group: Tp = spec.name.as_str().into();
         recorder.record(
@@ -87,7 +61,7 @@ impl Member {
             },
         );
         let owned = Arc::new(Mutex::new(BTreeSet::new()));
-        let listener = Listener {
+        let mut listener = Listener {
             recorder: recorder.clone(),
             load: load.clone(),
             group,
@@ -96,16 +70,10 @@ impl Member {
             begun: BTreeSet::new(),
             open: BTreeMap::new(),
         };
-        let lines = BufReader::new(stdout).lines();
-        Ok(Self {
-            pid: child.id().and_then(|pid| Pid::from_raw(pid.cast_signed())),
-            child,
-            stdin: Some(stdin),
-            listening: Some(tokio::spawn(listener.run(lines))),
-            owned,
-            id,
-            log: log.to_owned(),
-        })
+        let on_line = move |line: &str| listener.on_text(line);
+        let process =
+            Process::start(command, bootstrap, log, &request.to_string(), on_line).await?;
+        Ok(Self { process, owned, id })
     }
 
     /// The partitions that the member owned last. Empty once the process has ended.
@@ -113,43 +81,16 @@ impl Member {
         self.owned.lock().clone()
     }
 
-    /// Whether the process has ended although it was not told to.
-    pub(super) fn ended_by_itself(&mut self) -> bool {
-        self.stdin.is_some() && !matches!(self.child.try_wait(), Ok(None))
-    }
-
-    pub(super) fn signal(&mut self, signal: Signal) {
-        if let Some(pid) = self.pid.filter(|_| self.stdin.is_some()) {
-            // The process may end at this moment.
-            let _gone = kill_process(pid, signal);
-        }
-    }
-
     /// Lets the member leave the group, if it still runs.
     pub(super) async fn leave(&mut self) -> Result<()> {
-        if self.stdin.take().is_none() {
-            return Ok(());
-        }
-        let Ok(status) = timeout(LEFT_WITHIN, self.child.wait()).await else {
-            bail!("{self} does not leave");
-        };
-        self.listened().await?;
-        ensure!(status?.success(), "{self} did not leave well");
+        let left = self.process.leave().await;
+        left.with_context(|| self.to_string())?;
+        self.owned.lock().clear();
         Ok(())
     }
 
     pub(super) async fn kill(&mut self) -> Result<()> {
-        self.signal(Signal::KILL);
-        self.stdin = None;
-        self.child.wait().await?;
-        self.listened().await
-    }
-
-    /// Waits until the last output has been read.
-    async fn listened(&mut self) -> Result<()> {
-        if let Some(listening) = self.listening.take() {
-            listening.await?;
-        }
+        self.process.kill().await?;
         self.owned.lock().clear();
         Ok(())
     }
@@ -157,7 +98,7 @@ impl Member {
 
 impl fmt::Display for Member {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let log = tail(&self.log, TAIL_LINES);
+        let log = self.process.tail();
         write!(f, "member {} with {:?} {log}", self.id, self.owned.lock())
     }
 }
@@ -175,12 +116,10 @@ struct Listener {
 }
 
 impl Listener {
-    async fn run(mut self, mut lines: Lines<BufReader<ChildStdout>>) {
-        while let Ok(Some(line)) = lines.next_line().await {
-            match serde_json::from_str(&line) {
-                Ok(line) => self.on_line(line),
-                Err(error) => self.on_error(&format!("says {line:.80}: {error}")),
-            }
+    fn on_text(&mut self, line: &str) {
+        match serde_json::from_str(line) {
+            Ok(line) => self.on_line(line),
+            Err(error) => self.on_error(&format!("says {line:.80}: {error}")),
         }
     }
 

@@ -125,7 +125,7 @@ impl Group {
     /// # Errors
     /// There is no such member.
     pub fn pause(&mut self, member: usize) -> Result<()> {
-        self.member(member)?.signal(Signal::STOP);
+        self.member(member)?.process.signal(Signal::STOP);
         Ok(())
     }
 
@@ -134,7 +134,7 @@ impl Group {
     /// # Errors
     /// There is no such member.
     pub fn resume(&mut self, member: usize) -> Result<()> {
-        self.member(member)?.signal(Signal::CONT);
+        self.member(member)?.process.signal(Signal::CONT);
         Ok(())
     }
 
@@ -226,7 +226,7 @@ impl Group {
         }
         for member in &mut self.members {
             ensure!(
-                !member.ended_by_itself(),
+                !member.process.ended_by_itself(),
                 "group {name}: {member} ended by itself"
             );
         }

@@ -20,7 +20,7 @@ pub enum Protocol {
 
 impl Protocol {
     /// The value of `group.protocol`.
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Classic | Self::Cooperative => "classic",
             Self::Consumer => "consumer",

@@ -1,0 +1,326 @@
+//! A transactional producer in a process of its own: a writer, or a member of the chain. It prints the events of the
+//! history, each before the step that it begins, so that `kill -9` hides nothing that may have had an effect.
+
+use std::time::Duration;
+
+use anyhow::{Result, bail};
+use client::group::Selection;
+use client::producer::{Delivery, Record};
+use client::transaction::{
+    TransactionConfig, TransactionError, TransactionProtocol, TransactionalProducer,
+};
+use client::{
+    Client, Config, ConsumerConfig, GroupConfig, GroupConsumer, GroupProtocol, IsolationLevel,
+    ProducerConfig, Reset,
+};
+use lab::history::{Event, Phase, Tp, Txn, Value, What};
+use lab::load::{LoadSpec, from_bytes, to_bytes};
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+use tokio::time::sleep;
+
+use super::request::Request;
+use super::{GROUP, INPUT, TIMEOUT, loads};
+
+const POLL: Duration = Duration::from_millis(100);
+/// The pause after an error that the client does not retry.
+const PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(10);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
+const WRITTEN_MAX: usize = 6;
+const POLLED_MAX: usize = 100;
+/// A writer pauses after each record, and a member before its commit, so that most faults meet an open transaction.
+const HOLD_MS: std::ops::Range<u64> = 0..25;
+const ABORTED_SHARE: f64 = 0.2;
+
+/// Runs transactions until `is_over`. `request` is the first line of the standard input.
+///
+/// # Errors
+/// The request cannot be read, or the client reports what no fault may cause.
+pub async fn run(config: Config, request: &str, is_over: impl Fn() -> bool) -> Result<()> {
+    let mut worker = Worker::new(config, serde_json::from_str(request)?).await?;
+    while !is_over() {
+        let Some(mut producer) = worker.init().await else {
+            sleep(PAUSE).await;
+            continue;
+        };
+        while !is_over() {
+            let Err(error) = worker.turn(&mut producer).await else {
+                continue;
+            };
+            if matches!(error, TransactionError::WrongState { .. }) {
+                bail!(error);
+            }
+            worker.complain(&error);
+            sleep(PAUSE).await;
+            break;
+        }
+    }
+    if let Some(consumer) = worker.consumer {
+        consumer.close().await?;
+    }
+    Ok(())
+}
+
+struct Worker {
+    request: Request,
+    client: Client,
+    /// Of a member of the chain.
+    consumer: Option<GroupConsumer>,
+    /// The topic that is written.
+    topic: LoadSpec,
+    random: StdRng,
+    count: u32,
+    /// The records of the open transaction whose results are not in the history yet.
+    sent: Vec<(Tp, Value, Delivery)>,
+}
+
+impl Worker {
+    async fn new(config: Config, request: Request) -> Result<Self> {
+        let [input, output] = loads(false);
+        let (consumer, topic) = match &request.group_protocol {
+            Some(protocol) => (Some(join(connect(&config).await, protocol)?), output),
+            None => (None, input),
+        };
+        Ok(Self {
+            client: connect(&config).await,
+            consumer,
+            topic,
+            random: StdRng::seed_from_u64(request.client.into()),
+            request,
+            count: 0,
+            sent: Vec::new(),
+        })
+    }
+
+    async fn init(&self) -> Option<TransactionalProducer> {
+        let id = self.request.transactional_id.as_str();
+        let mut config = TransactionConfig::new(id);
+        config.timeout = TIMEOUT;
+        if self.request.is_first_protocol {
+            config.protocol_max = TransactionProtocol::V1;
+        }
+        let producer = ProducerConfig {
+            linger: Duration::ZERO,
+            delivery_timeout: DELIVERY_TIMEOUT,
+            may_create_topics: false,
+            ..ProducerConfig::default()
+        };
+        let init = |phase| {
+            What::Txn(Txn::Init {
+                phase,
+                id: id.into(),
+            })
+        };
+        self.say(init(Phase::Invoke));
+        let producer = TransactionalProducer::init(self.client.clone(), producer, config).await;
+        self.say(init(producer.as_ref().map_or(Phase::Info, |_| Phase::Ok)));
+        producer.map_err(|error| self.complain(&error)).ok()
+    }
+
+    /// One transaction, if there is input for one. After an error the producer is finished.
+    async fn turn(&mut self, producer: &mut TransactionalProducer) -> Result<(), TransactionError> {
+        let inputs = self.inputs().await;
+        if inputs.is_empty() {
+            return Ok(());
+        }
+        let ended = self.transact(producer, inputs).await;
+        self.settle().await;
+        if let Some(consumer) = &mut self.consumer
+            && !matches!(ended, Ok(true))
+        {
+            consumer.rewind();
+        }
+        ended.map(drop)
+    }
+
+    /// For each record that is to be sent, the value that it is derived from. A writer's are derived from none.
+    async fn inputs(&mut self) -> Vec<Option<Value>> {
+        let Some(consumer) = &mut self.consumer else {
+            return vec![None; self.random.random_range(1..=WRITTEN_MAX)];
+        };
+        let polled = consumer.poll(POLL).await;
+        consumer.take_changes().for_each(drop);
+        match polled {
+            Ok(records) => {
+                let values = records.iter().map(|it| from_bytes(it.value.as_deref()));
+                values.map(Some).collect()
+            }
+            Err(error) => {
+                self.complain(&error);
+                sleep(PAUSE).await;
+                Vec::new()
+            }
+        }
+    }
+
+    /// Returns whether the transaction was committed.
+    async fn transact(
+        &mut self,
+        producer: &mut TransactionalProducer,
+        inputs: Vec<Option<Value>>,
+    ) -> Result<bool, TransactionError> {
+        self.say(What::Txn(Txn::Begin));
+        producer.begin()?;
+        let committed = match self.fill(producer, inputs).await {
+            Ok(()) if self.random.random_bool(ABORTED_SHARE) => Ok(false),
+            Ok(()) => self.commit(producer).await.map(|()| true),
+            Err(error) => Err(error),
+        };
+        match committed {
+            Ok(true) => return Ok(true),
+            Ok(false) => {}
+            Err(error @ TransactionError::MustAbort(_)) => self.complain(&error),
+            Err(error) => return Err(error),
+        }
+        self.say_end(Phase::Invoke, false);
+        let aborted = producer.abort().await;
+        self.say_end(aborted.as_ref().map_or(Phase::Info, |()| Phase::Ok), false);
+        aborted.map(|()| false)
+    }
+
+    async fn fill(
+        &mut self,
+        producer: &mut TransactionalProducer,
+        inputs: Vec<Option<Value>>,
+    ) -> Result<(), TransactionError> {
+        for input in inputs {
+            self.count += 1;
+            let output = u64::from(self.request.client) << 32 | u64::from(self.count);
+            if let Some(input) = input {
+                self.say(What::Txn(Txn::Derived { input, output }));
+            }
+            self.send(producer, output).await?;
+            if input.is_none() {
+                self.hold().await;
+            }
+        }
+        if let Some(consumer) = &mut self.consumer {
+            producer.send_offsets(&consumer.offsets()).await?;
+            self.hold().await;
+        }
+        Ok(())
+    }
+
+    async fn send(
+        &mut self,
+        producer: &TransactionalProducer,
+        value: Value,
+    ) -> Result<(), TransactionError> {
+        let partition = self.random.random_range(0..self.topic.partition_count);
+        let record = Record {
+            topic: self.topic.topic.as_str().into(),
+            partition: Some(partition),
+            value: Some(to_bytes(value, self.topic.value_bytes)),
+            ..Record::default()
+        };
+        let tp = self.topic.tp(partition);
+        self.say_send(Phase::Invoke, &tp, value, None);
+        let queued = producer.send(&record).await;
+        let delivery = queued.inspect_err(|_| self.say_send(Phase::Fail, &tp, value, None))?;
+        self.sent.push((tp, value, delivery));
+        Ok(())
+    }
+
+    /// Asks again while the outcome is unknown. The records are in the history before, with their offsets.
+    async fn commit(
+        &mut self,
+        producer: &mut TransactionalProducer,
+    ) -> Result<(), TransactionError> {
+        producer.flush().await?;
+        self.settle().await;
+        loop {
+            self.say_end(Phase::Invoke, true);
+            let committed = producer.commit().await;
+            let phase = match committed {
+                Ok(()) => Phase::Ok,
+                Err(TransactionError::CommitUnknown(_) | TransactionError::OutcomeLost(_)) => {
+                    Phase::Info
+                }
+                Err(_) => Phase::Fail,
+            };
+            self.say_end(phase, true);
+            if !matches!(committed, Err(TransactionError::CommitUnknown(_))) {
+                return committed;
+            }
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Waits for the results of all records. An error proves nothing: an earlier attempt may have been appended.
+    async fn settle(&mut self) {
+        for (tp, value, delivery) in std::mem::take(&mut self.sent) {
+            match delivery.wait().await {
+                Ok(receipt) => {
+                    let offset = (receipt.offset >= 0).then_some(receipt.offset);
+                    self.say_send(Phase::Ok, &tp, value, offset);
+                }
+                Err(_unknown) => self.say_send(Phase::Info, &tp, value, None),
+            }
+        }
+    }
+
+    async fn hold(&mut self) {
+        sleep(Duration::from_millis(self.random.random_range(HOLD_MS))).await;
+    }
+
+    fn say_send(&self, phase: Phase, tp: &Tp, value: Value, offset: Option<i64>) {
+        let tp = Tp::clone(tp);
+        self.say(What::Send {
+            phase,
+            tp,
+            value,
+            offset,
+        });
+    }
+
+    fn say_end(&self, phase: Phase, is_commit: bool) {
+        self.say(What::Txn(Txn::End { phase, is_commit }));
+    }
+
+    fn complain(&self, error: &dyn std::error::Error) {
+        let text = error.to_string().into();
+        self.say(What::Error { text });
+    }
+
+    #[expect(clippy::print_stdout, reason = "its one way to speak")]
+    fn say(&self, what: What) {
+        let (t_ns, client) = (self.request.clock.now_ns(), self.request.client);
+        let line = serde_json::to_string(&Event { t_ns, client, what });
+        println!("{}", line.expect("an event has a form in JSON"));
+    }
+}
+
+/// A producer may be started while all brokers are down.
+async fn connect(config: &Config) -> Client {
+    loop {
+        match Client::connect(config.clone()).await {
+            Ok(client) => return client,
+            Err(_no_broker) => sleep(PAUSE).await,
+        }
+    }
+}
+
+fn join(client: Client, protocol: &str) -> Result<GroupConsumer> {
+    let group = GroupConfig {
+        group_id: GROUP.to_owned(),
+        protocol: match protocol {
+            "consumer" => GroupProtocol::Consumer,
+            _ => GroupProtocol::Classic,
+        },
+        session_timeout: TIMEOUT,
+        heartbeat_interval: TIMEOUT / 6,
+        poll_interval_max: POLL_INTERVAL_MAX,
+        is_auto_commit: false,
+        ..GroupConfig::default()
+    };
+    let consumer = ConsumerConfig {
+        isolation_level: IsolationLevel::ReadCommitted,
+        reset: Some(Reset::Earliest),
+        fetch_wait_max: POLL,
+        poll_records_max: POLLED_MAX,
+        ..ConsumerConfig::default()
+    };
+    let selection = Selection::topics([INPUT]);
+    Ok(GroupConsumer::new(client, consumer, group, selection)?)
+}
