@@ -60,6 +60,15 @@ pub struct Committer<'a> {
     pub instance_id: Option<&'a str>,
     /// The version of the request.
     pub version: i16,
+    /// Whether it is a producer that commits in its transaction.
+    pub is_transactional: bool,
+}
+
+impl Committer<'_> {
+    /// Whether it says nothing of a member. Producers from before KIP-447 cannot, and are believed.
+    pub(crate) const fn is_outside(&self) -> bool {
+        self.generation_or_epoch < 0 && self.member_id.is_empty() && self.instance_id.is_none()
+    }
 }
 
 /// What a step may look at: the same for all groups.

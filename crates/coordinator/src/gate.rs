@@ -14,71 +14,69 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use types::{ErrorCode, Offset};
+use types::Offset;
 
-use crate::env::Token;
-use crate::record::GroupId;
-use crate::request::Answer;
-
-/// The answers of a shard that may not leave yet.
-#[derive(Debug, Default)]
-pub(crate) struct Gate {
+/// The answers of a shard that may not leave yet, each with its client. A transactional id waits like a group.
+#[derive(Debug)]
+pub(crate) struct Gate<A> {
     high_watermark: Offset,
     /// End (exclusive) of what each group wrote, as far as it is beyond the high watermark.
-    written: HashMap<GroupId, Offset>,
+    written: HashMap<Arc<str>, Offset>,
     /// By the high watermark that lets them go, and in the order they came.
-    held: BTreeMap<(Offset, u64), Held>,
+    held: BTreeMap<(Offset, u64), Held<A>>,
     count: u64,
     /// No held answer's deadline is earlier. It may be that of one that has left: every step asks, so
     /// looking through all of them each time would cost too much.
     deadline: Option<Duration>,
-    ready: Vec<(Token, Answer)>,
+    ready: Vec<A>,
 }
 
 #[derive(Debug)]
-struct Held {
-    token: Token,
-    answer: Answer,
+struct Held<A> {
+    answer: A,
     /// When it is given up waiting. Monotonic.
     deadline: Duration,
 }
 
-impl Gate {
+impl<A> Default for Gate<A> {
+    fn default() -> Self {
+        Self {
+            high_watermark: 0,
+            written: HashMap::new(),
+            held: BTreeMap::new(),
+            count: 0,
+            deadline: None,
+            ready: Vec::new(),
+        }
+    }
+}
+
+impl<A> Gate<A> {
     /// The group's newest record ends there (exclusive).
-    pub(crate) fn on_written(&mut self, group: &GroupId, end_offset: Offset) {
+    pub(crate) fn on_written(&mut self, group: &Arc<str>, end_offset: Offset) {
         if end_offset > self.high_watermark {
             self.written.insert(Arc::clone(group), end_offset);
         }
     }
 
     /// Takes an answer, until what its group wrote is committed or the deadline has passed.
-    pub(crate) fn hold(
-        &mut self,
-        group: &GroupId,
-        token: Token,
-        answer: Answer,
-        deadline: Duration,
-    ) {
+    pub(crate) fn hold(&mut self, group: &str, answer: A, deadline: Duration) {
         let required = self.written.get(group).copied();
         match required {
             Some(offset) if offset > self.high_watermark => {
-                let held = Held {
-                    token,
-                    answer,
-                    deadline,
-                };
+                let held = Held { answer, deadline };
                 let known = self.next_deadline();
                 self.deadline = Some(known.map_or(deadline, |known| known.min(deadline)));
                 self.held.insert((offset, self.count), held);
                 self.count += 1;
             }
-            _ => self.ready.push((token, answer)),
+            _ => self.ready.push(answer),
         }
     }
 
     /// An answer that says nothing of the group.
-    pub(crate) fn answer_now(&mut self, token: Token, answer: Answer) {
-        self.ready.push((token, answer));
+    pub(crate) fn answer_now(&mut self, answer: A) {
+        self.ready.push(answer);
     }
 
     /// Everything below is committed. Returns whether answers may leave.
@@ -92,22 +90,20 @@ impl Gate {
                 break;
             }
             let held = entry.remove();
-            self.ready.push((held.token, held.answer));
+            self.ready.push(held.answer);
         }
         self.written.retain(|_, end| *end > high_watermark);
         !self.ready.is_empty()
     }
 
-    /// Answers that waited too long say so.
-    pub(crate) fn on_time(&mut self, now: Duration) {
+    /// Answers that waited too long leave as `uncertain` makes them.
+    pub(crate) fn on_time(&mut self, now: Duration, uncertain: impl Fn(A) -> A) {
         if self.next_deadline().is_none_or(|deadline| deadline > now) {
             return;
         }
         let late = self.held.extract_if(.., |_, held| held.deadline <= now);
-        for (_, held) in late {
-            let answer = held.answer.into_failed(ErrorCode::CoordinatorNotAvailable);
-            self.ready.push((held.token, answer));
-        }
+        self.ready
+            .extend(late.map(|(_, held)| uncertain(held.answer)));
         self.deadline = self.held.values().map(|held| held.deadline).min();
     }
 
@@ -117,8 +113,14 @@ impl Gate {
     }
 
     /// What may leave.
-    pub(crate) fn take_ready(&mut self) -> Vec<(Token, Answer)> {
+    pub(crate) fn take_ready(&mut self) -> Vec<A> {
         std::mem::take(&mut self.ready)
+    }
+
+    /// All answers, whether they may leave or not.
+    pub(crate) fn into_all(self) -> impl Iterator<Item = A> {
+        let held = self.held.into_values().map(|held| held.answer);
+        self.ready.into_iter().chain(held)
     }
 }
 
@@ -130,18 +132,16 @@ mod tests {
         Duration::from_millis(ms)
     }
 
-    fn group(name: &str) -> GroupId {
+    fn group(name: &str) -> Arc<str> {
         Arc::from(name)
     }
 
-    fn tokens(gate: &mut Gate) -> Vec<u64> {
-        let ready = gate.take_ready();
-        ready.iter().map(|(token, _)| token.0).collect()
+    fn tokens(gate: &mut Gate<i64>) -> Vec<i64> {
+        gate.take_ready()
     }
 
-    fn hold(gate: &mut Gate, name: &str, token: u64) {
-        let answer = Answer::Delete(ErrorCode::None);
-        gate.hold(&group(name), Token(token), answer, at(100));
+    fn hold(gate: &mut Gate<i64>, name: &str, token: i64) {
+        gate.hold(name, token, at(100));
     }
 
     #[test]
@@ -170,11 +170,10 @@ mod tests {
         gate.on_written(&group("a"), 1);
         hold(&mut gate, "a", 1);
         assert_eq!(gate.next_deadline(), Some(at(100)));
-        gate.on_time(at(99));
+        gate.on_time(at(99), |token| -token);
         assert!(gate.take_ready().is_empty());
-        gate.on_time(at(100));
-        let refused = Answer::Delete(ErrorCode::CoordinatorNotAvailable);
-        assert_eq!(gate.take_ready(), [(Token(1), refused)]);
+        gate.on_time(at(100), |token| -token);
+        assert_eq!(gate.take_ready(), [-1]);
         assert_eq!(gate.next_deadline(), None);
         // What came too late stays silent.
         gate.on_high_watermark(1);

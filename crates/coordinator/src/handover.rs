@@ -18,8 +18,10 @@
 use std::collections::HashMap;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use types::PartitionIndex;
+use protocol::records::Outcome;
+use types::{PartitionIndex, ProducerId};
 
+use crate::entries::Entry;
 use crate::place::Places;
 use crate::record::Record;
 
@@ -32,6 +34,8 @@ pub struct Moved {
     places: Places,
     to: PartitionIndex,
     newest: HashMap<Bytes, (usize, Option<Bytes>)>,
+    /// What producers wrote in transactions whose end was not read yet: the log may be Kafka's own.
+    open: HashMap<ProducerId, Vec<(usize, KeyAndValue)>>,
     count: usize,
 }
 
@@ -43,25 +47,57 @@ impl Moved {
             places,
             to,
             newest: HashMap::new(),
+            open: HashMap::new(),
             count: 0,
         }
     }
 
-    /// The next record, in the order in which they take effect. One that cannot be read is passed over, as it is when the
-    /// log is loaded.
-    pub fn read(&mut self, key: &Bytes, value: Option<&Bytes>) {
-        let Ok(Some(record)) = Record::decode(key, value) else {
-            return;
-        };
+    /// The next entry of the log. One that cannot be read is passed over, as it is when the log is loaded.
+    pub fn read(&mut self, entry: Entry<'_>) {
+        match entry {
+            Entry::Record(key, value) => {
+                if let Some((position, record)) = self.take(key, value) {
+                    self.keep(position, record);
+                }
+            }
+            Entry::Pending(producer, key, value) => {
+                if let Some(taken) = self.take(key, value) {
+                    self.open.entry(producer).or_default().push(taken);
+                }
+            }
+            Entry::Marker(producer, outcome) => {
+                let written = self.open.remove(&producer);
+                for (position, record) in written
+                    .filter(|_| outcome == Outcome::Commit)
+                    .unwrap_or_default()
+                {
+                    self.keep(position, record);
+                }
+            }
+        }
+    }
+
+    /// The record and its position, if its group has moved to this partition.
+    fn take(&mut self, key: &Bytes, value: Option<&Bytes>) -> Option<(usize, KeyAndValue)> {
+        let record = Record::decode(key, value).ok()??;
         let group = record.group();
         if !self.places.has_moved(group) || self.places.partition_of(group) != self.to {
-            return;
+            return None;
         }
         self.count += 1;
         // Slices would keep everything that was read with them in memory.
         let owned = |bytes: &Bytes| Bytes::copy_from_slice(bytes);
-        self.newest
-            .insert(owned(key), (self.count, value.map(owned)));
+        Some((self.count, (owned(key), value.map(owned))))
+    }
+
+    fn keep(&mut self, position: usize, (key, value): KeyAndValue) {
+        if self
+            .newest
+            .get(&key)
+            .is_none_or(|(known, _)| *known < position)
+        {
+            self.newest.insert(key, (position, value));
+        }
     }
 
     /// The records in their order, as compaction would leave them.

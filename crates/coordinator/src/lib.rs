@@ -1,4 +1,4 @@
-//! Groups and their committed offsets as pure state machines: decide and replay.
+//! Groups and their committed offsets as pure state machines: decide and replay. Transactions are in [`transaction`].
 //!
 //! A [`Shard`] is one partition of `__consumer_offsets`: all groups whose ids hash to it. Requests, timers
 //! and changes of the cluster's topics go in; records to append and answers to send come out. What the
@@ -22,9 +22,11 @@
 //! - In one generation or epoch a partition belongs to at most one member.
 
 mod assignor;
+mod by_topic;
 mod classic;
 mod consumer;
 mod emptiness;
+mod entries;
 mod env;
 mod gate;
 mod group;
@@ -40,9 +42,11 @@ mod settings;
 mod shard;
 mod standing;
 mod timers;
-mod transactions;
+pub mod transaction;
 
+pub use by_topic::by_topic;
 pub use emptiness::Emptiness;
+pub use entries::{Entry, read_entries};
 pub use env::{Call, Caller, Committer, Context, Env, Now, Out, Token};
 pub use group::Group;
 pub use loader::Loader;
@@ -55,4 +59,3 @@ pub use settings::{Choice, MigrationPolicy, Settings};
 pub use shard::Shard;
 pub use standing::{Position, Standing};
 pub use timers::{TimerKey, TimerKind, Timers};
-pub use transactions::Transactions;

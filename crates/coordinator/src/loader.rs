@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use types::PartitionIndex;
 
+use crate::entries::Entry;
 use crate::handover::Complete;
 use crate::place::Places;
 use crate::record::Record;
@@ -37,7 +38,31 @@ impl Loader {
         }
     }
 
-    /// The next record, in the order in which they take effect.
+    /// The next entry of the log.
+    ///
+    /// # Errors
+    /// If it cannot be read. It is passed over.
+    pub fn read(&mut self, entry: Entry<'_>) -> Result<(), RecordError> {
+        match entry {
+            Entry::Record(key, value) => self.replay(key, value)?,
+            Entry::Pending(producer, key, value) => {
+                if let Some(record) = Record::decode(key, value)?.filter(|it| self.keeps(it)) {
+                    self.shard.replay_pending(producer, &record);
+                }
+            }
+            // No answer waits for it: the shard serves once the whole log is committed.
+            Entry::Marker(producer, outcome) => self.shard.on_marker(producer, outcome, 0),
+        }
+        Ok(())
+    }
+
+    /// Whether the record's group belongs to this partition now.
+    fn keeps(&self, record: &Record) -> bool {
+        let moved = self.places.filter(Places::have_moved);
+        moved.is_none_or(|places| places.partition_of(record.group()) == self.index)
+    }
+
+    /// The next record outside of transactions.
     ///
     /// # Errors
     /// If it cannot be read. It is passed over.
@@ -52,15 +77,13 @@ impl Loader {
         let Some(record) = Record::decode(key, value)? else {
             return Ok(());
         };
-        if let Some(places) = self.places.filter(Places::have_moved) {
-            let group = record.group();
-            if places.partition_of(group) != self.index {
-                return Ok(());
-            }
-            if self.awaited.is_some() && places.has_moved(group) {
-                self.held_back.push(record);
-                return Ok(());
-            }
+        if !self.keeps(&record) {
+            return Ok(());
+        }
+        let has_moved = |places: Places| places.has_moved(record.group());
+        if self.awaited.is_some() && self.places.is_some_and(has_moved) {
+            self.held_back.push(record);
+            return Ok(());
         }
         self.shard.replay(&record);
         Ok(())

@@ -91,14 +91,19 @@ impl Places {
         (hash & i32::MAX) % self.partition_count
     }
 
-    /// The smallest number has no absolute value. Kafka takes 0 for it, and so does [`Places::without_sign`].
     fn absolute(&self, hash: i32) -> PartitionIndex {
-        hash.checked_abs().unwrap_or(0) % self.partition_count
+        as_kafka(hash, self.partition_count)
     }
 }
 
+/// The partition that Kafka chooses for a hash. The smallest number has no absolute value. Kafka takes 0 for it, and so
+/// does [`Places::without_sign`].
+pub(crate) fn as_kafka(hash: i32, partition_count: PartitionIndex) -> PartitionIndex {
+    hash.checked_abs().unwrap_or(0) % partition_count
+}
+
 /// Java's `String.hashCode`, which counts UTF-16 units.
-fn java_hash(text: &str) -> i32 {
+pub(crate) fn java_hash(text: &str) -> i32 {
     let add = |hash: i32, unit: u16| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
     text.encode_utf16().fold(0, add)
 }

@@ -15,7 +15,7 @@ use protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRespons
 use protocol::messages::offset_delete::{OffsetDeleteRequest, OffsetDeleteResponse};
 use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchResponseGroup};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use types::ErrorCode;
+use types::{ErrorCode, ProducerIdAndEpoch};
 
 /// What a name takes in a record besides itself, at most.
 const NAME_OVERHEAD_BYTES: usize = 5;
@@ -35,6 +35,13 @@ pub enum Request {
     ConsumerHeartbeat(ConsumerGroupHeartbeatRequest),
     /// `OffsetCommit`.
     OffsetCommit(OffsetCommitRequest),
+    /// `TxnOffsetCommit`, said and answered as an `OffsetCommit`. The offsets count once the transaction is committed.
+    TxnOffsetCommit {
+        /// In whose transaction.
+        producer: ProducerIdAndEpoch,
+        /// The group, its member and the offsets.
+        commit: OffsetCommitRequest,
+    },
     /// One group of an `OffsetFetch`; versions before 8 are said the same way.
     OffsetFetch {
         /// The group and what of it.
@@ -65,7 +72,7 @@ pub enum Answer {
     Leave(LeaveGroupResponse),
     /// To [`Request::ConsumerHeartbeat`].
     ConsumerHeartbeat(ConsumerGroupHeartbeatResponse),
-    /// To [`Request::OffsetCommit`].
+    /// To [`Request::OffsetCommit`] and [`Request::TxnOffsetCommit`].
     OffsetCommit(OffsetCommitResponse),
     /// To [`Request::OffsetFetch`].
     OffsetFetch(OffsetFetchResponseGroup),
@@ -89,7 +96,7 @@ impl Request {
             Self::Heartbeat(request) => &request.group_id,
             Self::Leave(request) => &request.group_id,
             Self::ConsumerHeartbeat(request) => &request.group_id,
-            Self::OffsetCommit(request) => &request.group_id,
+            Self::OffsetCommit(commit) | Self::TxnOffsetCommit { commit, .. } => &commit.group_id,
             Self::OffsetFetch { group, .. } => &group.group_id,
             Self::OffsetDelete(request) => &request.group_id,
             Self::Delete(group) | Self::Describe(group) | Self::ConsumerDescribe(group) => group,
@@ -136,8 +143,8 @@ impl Request {
                     ..ConsumerGroupHeartbeatResponse::default()
                 })
             }
-            Self::OffsetCommit(request) => {
-                Answer::OffsetCommit(commit_refused(request, error_code))
+            Self::OffsetCommit(commit) | Self::TxnOffsetCommit { commit, .. } => {
+                Answer::OffsetCommit(commit_refused(commit, error_code))
             }
             Self::OffsetFetch { group, .. } => Answer::OffsetFetch(OffsetFetchResponseGroup {
                 group_id: group.group_id.clone(),

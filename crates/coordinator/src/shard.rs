@@ -23,7 +23,8 @@ use std::time::Duration;
 
 use metadata::Delta;
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
-use types::{ErrorCode, Offset, PartitionIndex};
+use protocol::records::Outcome;
+use types::{ErrorCode, Offset, PartitionIndex, ProducerId};
 
 use crate::env::{Call, Caller, Context, Env, Out, Token};
 use crate::gate::Gate;
@@ -54,7 +55,7 @@ pub struct Shard {
     groups: BTreeMap<GroupId, Group>,
     offsets: Offsets,
     timers: Timers,
-    gate: Gate,
+    gate: Gate<(Token, Answer)>,
     /// Answers of the step whose records are being appended.
     undecided: Option<Undecided>,
     /// Where groups were kept when the log was read.
@@ -123,6 +124,18 @@ impl Shard {
         self.replay_as(record, Mode::Loading);
     }
 
+    /// One record of the log that a producer wrote in a transaction. Only offsets are written there.
+    pub fn replay_pending(&mut self, producer: ProducerId, record: &Record) {
+        self.offsets.replay_pending(producer, record);
+    }
+
+    /// The producer's transaction has ended with a marker in the log, which ends at `end_offset` (exclusive).
+    pub fn on_marker(&mut self, producer: ProducerId, outcome: Outcome, end_offset: Offset) {
+        for group in self.offsets.replay_marker(producer, outcome) {
+            self.gate.on_written(&group, end_offset);
+        }
+    }
+
     /// The log was replayed up to `end_offset` (exclusive), where this leader's epoch began.
     pub fn on_loaded(&mut self, at: &Context<'_>, end_offset: Offset, high_watermark: Offset) {
         self.phase = Phase::CaughtUp(end_offset);
@@ -147,12 +160,12 @@ impl Shard {
     ) -> Vec<Record> {
         if !self.is_active() {
             let answer = request.refused(ErrorCode::CoordinatorLoadInProgress);
-            self.gate.answer_now(token, answer);
+            self.gate.answer_now((token, answer));
             return Vec::new();
         }
         if request.written_bytes() > at.settings.batch_bytes_max {
             let answer = request.refused(ErrorCode::InvalidRequest);
-            self.gate.answer_now(token, answer);
+            self.gate.answer_now((token, answer));
             return Vec::new();
         }
         self.step(at, |shard, env| {
@@ -172,9 +185,38 @@ impl Shard {
             self.replay_as(record, Mode::Live);
             self.gate.on_written(record.group(), end_offset);
         }
-        let undecided = self.undecided.take();
-        let undecided = undecided.expect("records come from a step, which leaves its answers here");
+        let undecided = self.take_undecided();
         self.hold(undecided);
+    }
+
+    /// The offsets of the last step were appended in the producer's transaction, up to that end (exclusive), or were
+    /// refused. Deciding them has changed nothing, so the shard goes on either way.
+    pub fn on_appended_in_transaction(
+        &mut self,
+        producer: ProducerId,
+        records: &[Record],
+        appended: Result<Offset, ErrorCode>,
+    ) {
+        let undecided = self.take_undecided();
+        match appended {
+            Ok(end_offset) => {
+                for record in records {
+                    self.replay_pending(producer, record);
+                    self.gate.on_written(record.group(), end_offset);
+                }
+                self.hold(undecided);
+            }
+            Err(code) => {
+                for (_, token, answer) in undecided.answers {
+                    self.gate.answer_now((token, answer.into_failed(code)));
+                }
+            }
+        }
+    }
+
+    fn take_undecided(&mut self) -> Undecided {
+        let undecided = self.undecided.take();
+        undecided.expect("records come from a step, which leaves its answers here")
     }
 
     /// Everything below is committed.
@@ -192,7 +234,7 @@ impl Shard {
     /// Looks at what has become due. Ask again while [`Shard::next_deadline`] has passed.
     #[must_use = "the records have to be appended"]
     pub fn on_time(&mut self, at: &Context<'_>) -> Vec<Record> {
-        self.gate.on_time(at.now.monotonic);
+        self.give_up_waiting(at);
         self.step(at, |shard, env| {
             for _ in 0..TIMERS_PER_STEP {
                 let Some(key) = env.timers.pop_due(env.now.monotonic) else {
@@ -206,7 +248,9 @@ impl Shard {
     /// Answers that waited too long say so. For an owner that cannot append for the moment and so does
     /// not call [`Shard::on_time`].
     pub fn give_up_waiting(&mut self, at: &Context<'_>) {
-        self.gate.on_time(at.now.monotonic);
+        let code = ErrorCode::CoordinatorNotAvailable;
+        let uncertain = |(token, answer): (Token, Answer)| (token, answer.into_failed(code));
+        self.gate.on_time(at.now.monotonic, uncertain);
     }
 
     /// The cluster's topics or configs changed.
@@ -313,7 +357,7 @@ impl Shard {
 
     fn hold(&mut self, undecided: Undecided) {
         for (group, token, answer) in undecided.answers {
-            self.gate.hold(&group, token, answer, undecided.deadline);
+            self.gate.hold(&group, (token, answer), undecided.deadline);
         }
     }
 
@@ -397,6 +441,9 @@ impl Parts<'_> {
             Request::Leave(request) => classic::leave(group, call, env, request),
             Request::ConsumerHeartbeat(request) => consumer::heartbeat(group, call, env, request),
             Request::OffsetCommit(request) => offsets.commit(group, call, env, request),
+            Request::TxnOffsetCommit { commit, .. } => {
+                offsets.commit_in_transaction(group, call, env, commit);
+            }
             Request::OffsetFetch {
                 group: request,
                 require_stable,

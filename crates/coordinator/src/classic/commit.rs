@@ -15,19 +15,22 @@ impl Group {
     /// The code for the wire.
     pub(crate) fn may_commit(&self, committer: &Committer<'_>) -> Result<(), ErrorCode> {
         let generation = committer.generation_or_epoch;
-        let is_of_nobody = committer.member_id.is_empty() && committer.instance_id.is_none();
         if generation < 0 && self.state == State::Empty {
             // A consumer that assigns itself, or an operator.
             return Ok(());
         }
-        if generation < 0 && is_of_nobody {
-            return Err(ErrorCode::UnknownMemberId);
+        if committer.is_outside() {
+            return match committer.is_transactional {
+                true => Ok(()),
+                false => Err(ErrorCode::UnknownMemberId),
+            };
         }
         self.identify(committer.member_id, committer.instance_id)?;
         if generation != self.generation {
             return Err(ErrorCode::IllegalGeneration);
         }
-        if self.state == State::Completing {
+        // A producer could not retry that; the next owner waits for its transaction instead.
+        if self.state == State::Completing && !committer.is_transactional {
             return Err(ErrorCode::RebalanceInProgress);
         }
         Ok(())

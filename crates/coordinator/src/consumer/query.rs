@@ -74,9 +74,14 @@ impl Group {
         if epoch < 0 && self.members.is_empty() {
             return Ok(());
         }
+        if committer.is_transactional && committer.is_outside() {
+            return Ok(());
+        }
         let member = self.members.get(committer.member_id);
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
-        if !member.about.is_classic() && committer.version < COMMITS_BY_EPOCH_VERSION {
+        let knows_epochs =
+            committer.is_transactional || committer.version >= COMMITS_BY_EPOCH_VERSION;
+        if !member.about.is_classic() && !knows_epochs {
             return Err(ErrorCode::UnsupportedVersion);
         }
         if epoch > member.current.epoch {

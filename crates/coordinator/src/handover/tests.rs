@@ -363,7 +363,7 @@ impl World {
             }
             let mut moved = Moved::new(places, index);
             for (key, value) in &giving.log {
-                moved.read(key, value.as_ref());
+                moved.read(Entry::Record(key, value.as_ref()));
             }
             let mut batches = batches(moved.into_records(), former, BATCH_BYTES);
             if giving.makes(Mistake::CompleteFirst) {

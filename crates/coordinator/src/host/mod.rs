@@ -23,7 +23,8 @@ use std::time::Duration;
 
 use metadata::{Delta, MetadataImage};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
-use types::{Offset, PartitionIndex};
+use protocol::records::Marker;
+use types::{ErrorCode, Offset, PartitionIndex, ProducerIdAndEpoch};
 
 use self::clients::Clients;
 use self::pause::Pause;
@@ -33,6 +34,7 @@ use crate::record::Record;
 use crate::request::{Answer, Request};
 use crate::shard::Shard;
 
+pub(crate) use self::names::NAME_BYTES_MAX;
 pub use self::pause::Pauses;
 pub use self::refusal::Refusal;
 
@@ -52,6 +54,17 @@ pub trait Host {
 
     /// Appends the records as one batch. Returns where it ends (exclusive), or `None` if nothing was appended.
     fn append(&mut self, records: &[Record], now: Now) -> Option<Offset>;
+
+    /// Appends offsets as one batch of the producer's transaction. Returns where it ends (exclusive).
+    ///
+    /// # Errors
+    /// The code for the client: the producer is fenced, the partition is not in its transaction, or takes no records.
+    fn append_in_transaction(
+        &mut self,
+        records: &[Record],
+        producer: ProducerIdAndEpoch,
+        now: Now,
+    ) -> Result<Offset, ErrorCode>;
 
     /// Begins to read the log. [`HostedShard::on_loaded`] follows.
     fn load(&mut self);
@@ -162,7 +175,35 @@ impl<C> HostedShard<C> {
         }
         let token = serving.clients.insert(client, H::is_gone);
         let records = serving.shard.handle(at, caller, token, request);
-        self.write(host, at, &records);
+        match request {
+            Request::TxnOffsetCommit { producer, .. } if !records.is_empty() => {
+                let appended = host.append_in_transaction(&records, *producer, at.now);
+                serving
+                    .shard
+                    .on_appended_in_transaction(producer.id, &records, appended);
+            }
+            _ => self.write(host, at, &records),
+        }
+        Ok(())
+    }
+
+    /// A transaction that may have offsets here has ended. `append` writes its marker and returns where that ends
+    /// (exclusive). Markers pass here because only the shard appends to its log.
+    ///
+    /// # Errors
+    /// The code for the transaction's coordinator, which tries again.
+    pub fn on_marker(
+        &mut self,
+        marker: Marker,
+        append: impl FnOnce() -> Result<Offset, ErrorCode>,
+    ) -> Result<(), ErrorCode> {
+        let Stage::Serving(serving) = &mut self.stage else {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        };
+        let end_offset = append()?;
+        serving
+            .shard
+            .on_marker(marker.producer.id, marker.end.outcome, end_offset);
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use super::refusal::Refusal;
 use crate::request::Request;
 
 /// The longest name that the log can keep.
-const NAME_BYTES_MAX: usize = 32_767;
+pub(crate) const NAME_BYTES_MAX: usize = 32_767;
 
 impl Request {
     /// Whether the log could keep every name in it.

@@ -63,6 +63,7 @@ pub(super) const fn is_written(request: &Request) -> bool {
         | Request::Leave(_)
         | Request::ConsumerHeartbeat(_)
         | Request::OffsetCommit(_)
+        | Request::TxnOffsetCommit { .. }
         | Request::OffsetDelete(_)
         | Request::Delete(_) => true,
     }
@@ -87,6 +88,7 @@ pub(super) const fn needs_name(request: &Request) -> bool {
         | Request::ConsumerDescribe(_) => true,
         Request::ConsumerHeartbeat(_)
         | Request::OffsetCommit(_)
+        | Request::TxnOffsetCommit { .. }
         | Request::OffsetFetch { .. }
         | Request::Delete(_)
         | Request::Describe(_) => false,

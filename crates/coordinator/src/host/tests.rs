@@ -1,5 +1,7 @@
 //! A shard on a host that the tests control.
 
+mod transactions;
+
 use bytes::Bytes;
 use metadata::{MetadataRecord, replay, v1};
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
@@ -9,10 +11,10 @@ use protocol::messages::offset_commit::{
 };
 use protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use protocol::messages::sync_group::SyncGroupRequest;
-use types::{ErrorCode, Uuid};
+use types::{ProducerId, Uuid};
 
 use super::*;
-use crate::settings::Settings;
+use crate::{Entry, Loader, Settings};
 
 const PAUSES: Pauses = Pauses {
     grace: Duration::from_secs(5),
@@ -22,6 +24,10 @@ const PAUSES: Pauses = Pauses {
 /// What the host was asked for, and what it says.
 struct Log {
     records: Vec<Record>,
+    /// Which of them are in whose transaction.
+    transactions: Vec<(usize, ProducerId)>,
+    /// How many records were before each marker.
+    markers: Vec<(usize, Marker)>,
     may_write: Result<(), Refusal>,
     appends_fail: bool,
     surely_leads: bool,
@@ -32,7 +38,7 @@ struct Log {
 
 impl Log {
     fn end(&self) -> Offset {
-        Offset::try_from(self.records.len()).expect("short")
+        Offset::try_from(self.records.len() + self.markers.len()).expect("short")
     }
 }
 
@@ -53,6 +59,24 @@ impl Host for Log {
         }
         self.records.extend_from_slice(records);
         Some(self.end())
+    }
+
+    fn append_in_transaction(
+        &mut self,
+        records: &[Record],
+        producer: ProducerIdAndEpoch,
+        _now: Now,
+    ) -> Result<Offset, ErrorCode> {
+        if self.appends_fail {
+            return Err(ErrorCode::InvalidProducerEpoch);
+        }
+        self.transactions.extend(
+            (self.records.len()..)
+                .take(records.len())
+                .map(|at| (at, producer.id)),
+        );
+        self.records.extend_from_slice(records);
+        Ok(self.end())
     }
 
     fn load(&mut self) {
@@ -89,6 +113,8 @@ impl Scene {
             shard: HostedShard::loading(0, PAUSES),
             log: Log {
                 records: Vec::new(),
+                transactions: Vec::new(),
+                markers: Vec::new(),
                 may_write: Ok(()),
                 appends_fail: false,
                 surely_leads: true,
@@ -130,8 +156,24 @@ impl Scene {
     }
 
     fn load(&mut self) {
-        let mut shard = Shard::loading();
-        self.log.records.iter().for_each(|it| shard.replay(it));
+        let mut loader = Loader::new(None, 0);
+        for at in 0..=self.log.records.len() {
+            for (_, marker) in self.log.markers.iter().filter(|it| it.0 == at) {
+                loader
+                    .read(Entry::Marker(marker.producer.id, marker.end.outcome))
+                    .expect("a marker");
+            }
+            let Some(record) = self.log.records.get(at) else {
+                break;
+            };
+            let (key, value) = record.encode().expect("short");
+            let entry = match self.log.transactions.iter().find(|it| it.0 == at) {
+                Some((_, producer)) => Entry::Pending(*producer, &key, value.as_ref()),
+                None => Entry::Record(&key, value.as_ref()),
+            };
+            loader.read(entry).expect("our own");
+        }
+        let shard = loader.finish();
         let end = self.log.end();
         self.visit(|hosted, log, at| hosted.on_loaded(log, at, shard, end));
     }

@@ -1,4 +1,4 @@
-//! `OffsetCommit`.
+//! `OffsetCommit` and `TxnOffsetCommit`.
 
 use std::sync::Arc;
 
@@ -17,6 +17,8 @@ use crate::request::{Answer, Request};
 
 /// From this version on, a consumer that claims a generation learns that there is no such group.
 const NO_GROUP_VERSION: i16 = 9;
+/// From this version of `TxnOffsetCommit` on, so does a producer, and that its member's epoch is stale (KIP-1319).
+const TXN_NO_GROUP_VERSION: i16 = 6;
 /// What a record takes besides its names and metadata, at most.
 pub(super) const RECORD_OVERHEAD_BYTES: usize = 100;
 /// A value that says nothing.
@@ -32,23 +34,47 @@ impl Offsets {
         env: &mut Env<'_>,
         request: &OffsetCommitRequest,
     ) {
-        let committer = Committer {
-            member_id: &request.member_id,
-            generation_or_epoch: request.generation_id_or_member_epoch,
-            instance_id: request.group_instance_id.as_deref(),
-            version: call.caller.version,
-        };
-        if let Err(code) = self.may_commit(group, call, env, request, &committer) {
+        self.commit_as(&committer(call, request, false), group, call, env, request);
+    }
+
+    /// `TxnOffsetCommit`, as [`Offsets::commit`].
+    pub(crate) fn commit_in_transaction(
+        &self,
+        group: &mut Group,
+        call: &Call<'_>,
+        env: &mut Env<'_>,
+        request: &OffsetCommitRequest,
+    ) {
+        self.commit_as(&committer(call, request, true), group, call, env, request);
+    }
+
+    fn commit_as(
+        &self,
+        committer: &Committer<'_>,
+        group: &mut Group,
+        call: &Call<'_>,
+        env: &mut Env<'_>,
+        request: &OffsetCommitRequest,
+    ) {
+        if let Err(code) = self.may_commit(group, call, env, request, committer) {
+            let is_old = committer.is_transactional && committer.version < TXN_NO_GROUP_VERSION;
+            let code = match code {
+                ErrorCode::StaleMemberEpoch if is_old => ErrorCode::IllegalGeneration,
+                code => code,
+            };
             let request = Request::OffsetCommit(request.clone());
             env.out.answer(call.id, call.token, request.refused(code));
             return;
         }
-        group.on_heard(call, &request.member_id, env);
+        // A producer may go on while its consumer hangs.
+        if !committer.is_transactional {
+            group.on_heard(call, &request.member_id, env);
+        }
         let mut topics = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
             let topic = Topic::new(topic, env);
             let partitions = topic.request.partitions.iter().map(|partition| {
-                let checked = topic.check(partition, group, &committer, env);
+                let checked = topic.check(partition, group, committer, env);
                 if checked.is_ok() {
                     let value = topic.value(partition, request, env);
                     topic.record(partition, value, call, env);
@@ -85,15 +111,39 @@ impl Offsets {
             return Err(match committer.version {
                 // A group without members, which Kafka asks for its members.
                 _ if self.has_any(call.id) => ErrorCode::UnknownMemberId,
+                TXN_NO_GROUP_VERSION.. if committer.is_transactional => ErrorCode::GroupIdNotFound,
                 NO_GROUP_VERSION.. => ErrorCode::GroupIdNotFound,
                 _ => ErrorCode::IllegalGeneration,
             });
         }
         group.may_commit(committer)?;
+        if committer.is_transactional {
+            // What the member has lost it must not commit, and its transaction must not commit the rest.
+            for topic in &request.topics {
+                let id = Topic::new(topic, env).id;
+                for partition in &topic.partitions {
+                    group.may_commit_partition(committer, id, partition.partition_index)?;
+                }
+            }
+        }
         if bytes_at_most(request) > env.settings.batch_bytes_max {
             return Err(ErrorCode::InvalidCommitOffsetSize);
         }
         Ok(())
+    }
+}
+
+fn committer<'a>(
+    call: &Call<'_>,
+    request: &'a OffsetCommitRequest,
+    is_transactional: bool,
+) -> Committer<'a> {
+    Committer {
+        member_id: &request.member_id,
+        generation_or_epoch: request.generation_id_or_member_epoch,
+        instance_id: request.group_instance_id.as_deref(),
+        version: call.caller.version,
+        is_transactional,
     }
 }
 

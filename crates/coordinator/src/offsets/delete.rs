@@ -57,7 +57,9 @@ impl Offsets {
             } else {
                 ErrorCode::None
             };
-            if !is_subscribed && self.get(call.id, &topic.name, partition_index).is_some() {
+            let is_kept = self.get(call.id, &topic.name, partition_index).is_some()
+                || self.pending.has(call.id, &topic.name, partition_index);
+            if !is_subscribed && is_kept {
                 tombstone(call.id, &Arc::from(&*topic.name), partition_index, out);
             }
             partitions.push(OffsetDeleteResponsePartition {
@@ -77,14 +79,15 @@ impl Offsets {
         let allowed = self.exists(group, call).and_then(|()| group.may_delete());
         let deleted = allowed.and_then(|()| {
             let mut room = env.settings.batch_bytes_max;
-            for (topic, partitions) in self.groups.get(call.id).into_iter().flatten() {
-                let bytes = tombstone_bytes(call.id, topic);
-                for partition in partitions.keys() {
-                    room = room
-                        .checked_sub(bytes)
-                        .ok_or(ErrorCode::CoordinatorNotAvailable)?;
-                    tombstone(call.id, topic, *partition, env.out);
-                }
+            let topics = self.groups.get(call.id).into_iter().flatten();
+            let committed = topics.flat_map(|(topic, all)| all.keys().map(move |it| (topic, *it)));
+            let pending = self.pending.places(call.id).map(|(topic, it)| (topic, *it));
+            let pending = pending.filter(|(topic, it)| self.get(call.id, topic, *it).is_none());
+            for (topic, partition) in committed.chain(pending) {
+                room = room
+                    .checked_sub(tombstone_bytes(call.id, topic))
+                    .ok_or(ErrorCode::CoordinatorNotAvailable)?;
+                tombstone(call.id, topic, partition, env.out);
             }
             group.delete(call.id, env.out);
             Ok(())

@@ -16,18 +16,18 @@ use crate::request::Answer;
 const NONE: i32 = -1;
 
 impl Offsets {
-    /// `OffsetFetch` for one group. An offset that was never committed is no error. Without transactions
-    /// every offset is stable.
+    /// `OffsetFetch` for one group. An offset that was never committed is no error. With `require_stable`, one that an
+    /// open transaction may still replace is: the consumer asks again.
     pub(crate) fn fetch(
         &self,
         group: &Group,
         call: &Call<'_>,
         env: &mut Env<'_>,
         request: &OffsetFetchRequestGroup,
-        _require_stable: bool,
+        require_stable: bool,
     ) {
         let allowed = group.may_fetch(request.member_id.as_deref(), request.member_epoch);
-        let topics = match (&allowed, &request.topics) {
+        let mut topics = match (&allowed, &request.topics) {
             (Err(_), _) => Vec::new(),
             (Ok(()), Some(topics)) => {
                 let fetch = |topic| self.fetch_topic(call, env, topic);
@@ -35,6 +35,11 @@ impl Offsets {
             }
             (Ok(()), None) => self.fetch_all(call, env),
         };
+        if require_stable && self.pending.has_any(call.id) {
+            topics
+                .iter_mut()
+                .for_each(|topic| self.hide_unstable(call, topic));
+        }
         let answer = OffsetFetchResponseGroup {
             group_id: request.group_id.clone(),
             topics,
@@ -42,6 +47,18 @@ impl Offsets {
         };
         env.out
             .answer(call.id, call.token, Answer::OffsetFetch(answer));
+    }
+
+    fn hide_unstable(&self, call: &Call<'_>, topic: &mut OffsetFetchResponseTopics) {
+        for fetched in &mut topic.partitions {
+            if self
+                .pending
+                .has(call.id, &topic.name, fetched.partition_index)
+            {
+                *fetched = partition(fetched.partition_index, None);
+                fetched.error_code = ErrorCode::UnstableOffsetCommit.to_wire();
+            }
+        }
     }
 
     fn fetch_topic(

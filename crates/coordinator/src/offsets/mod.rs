@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  commit ──▶ record ──▶ log ──▶ replay ──▶ group ▸ topic ▸ partition ▸ Committed ──▶ fetch
+//!  commit in a transaction ──▶ … ──▶ replay ──▶ pending ──▶ marker: committed, or dropped
 //!  delete, sweep ──▶ tombstone ──▶ … ──▶ replay: forgotten
 //! ```
 //!
@@ -18,6 +19,7 @@ mod commit;
 mod committed;
 mod delete;
 mod fetch;
+mod pending;
 mod sweep;
 #[cfg(test)]
 mod tests;
@@ -30,11 +32,13 @@ use protocol::Str;
 use protocol::data::offset_commit::OffsetCommitValue;
 use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::list_groups::ListedGroup;
-use types::PartitionIndex;
+use protocol::records::Outcome;
+use types::{PartitionIndex, ProducerId};
 
 pub(crate) use self::committed::Committed;
+use self::pending::Pending;
 pub(crate) use self::sweep::timer as sweep_timer;
-use crate::record::GroupId;
+use crate::record::{GroupId, Record};
 use crate::standing::Position;
 
 /// The offsets of one topic.
@@ -48,15 +52,16 @@ type Topics = BTreeMap<Arc<str>, Partitions>;
 pub struct Offsets {
     /// Without empty maps inside.
     groups: BTreeMap<GroupId, Topics>,
+    pending: Pending,
     /// Where the sweep that is under way goes on: with the first group after this one. Soft state.
     swept: Option<GroupId>,
 }
 
 impl Offsets {
-    /// Whether any offset is kept for the group.
+    /// Whether any offset is kept for the group, be it of an open transaction.
     #[must_use]
     pub fn has_any(&self, group: &str) -> bool {
-        self.groups.contains_key(group)
+        self.groups.contains_key(group) || self.pending.has_any(group)
     }
 
     /// The ids for which offsets are kept, in order.
@@ -102,15 +107,52 @@ impl Offsets {
         partition: PartitionIndex,
         value: Option<&OffsetCommitValue>,
     ) {
+        self.pending
+            .on_later(group, topic, partition, value.is_none());
         match value {
-            Some(value) => {
-                let committed = Committed::from(value);
-                let topics = self.groups.entry(Arc::clone(group)).or_default();
-                let partitions = topics.entry(Arc::clone(topic)).or_default();
-                partitions.insert(partition, committed);
-            }
+            Some(value) => self.insert(group, topic, partition, Committed::from(value)),
             None => self.forget(group, topic, partition),
         }
+    }
+
+    /// The log says what a producer has committed in its transaction.
+    pub(crate) fn replay_pending(&mut self, producer: ProducerId, record: &Record) {
+        if let Record::OffsetCommit {
+            group,
+            topic,
+            partition,
+            value: Some(value),
+        } = record
+        {
+            let place = (Arc::clone(topic), *partition);
+            self.pending
+                .insert(producer, group, place, Committed::from(value));
+        }
+    }
+
+    /// The log says how the producer's transaction has ended. Returns the groups that had offsets in it.
+    pub(crate) fn replay_marker(&mut self, producer: ProducerId, outcome: Outcome) -> Vec<GroupId> {
+        let mut groups = Vec::new();
+        for (group, (topic, partition), offset) in self.pending.end(producer, outcome) {
+            if let Some(offset) = offset {
+                self.insert(&group, &topic, partition, offset);
+            }
+            groups.push(group);
+        }
+        groups.dedup();
+        groups
+    }
+
+    fn insert(
+        &mut self,
+        group: &GroupId,
+        topic: &Arc<str>,
+        partition: PartitionIndex,
+        offset: Committed,
+    ) {
+        let topics = self.groups.entry(Arc::clone(group)).or_default();
+        let partitions = topics.entry(Arc::clone(topic)).or_default();
+        partitions.insert(partition, offset);
     }
 
     fn forget(&mut self, group: &GroupId, topic: &str, partition: PartitionIndex) {

@@ -4,6 +4,7 @@
 //! every `offsets.retention.check.interval.ms`, and from the beginning as soon as a topic was deleted.
 //!
 //! ```text
+//!  an open transaction has one       never, as long as it is open
 //!  the consumer said until when      then
 //!  the topic is gone                 now
 //!  members read the topic            never
@@ -23,6 +24,7 @@ use metadata::{Change, Delta};
 use types::TimestampMs;
 
 use super::delete::{tombstone, tombstone_bytes};
+use super::pending::Pending;
 use super::{Committed, Offsets, Topic, Topics};
 use crate::emptiness::Emptiness;
 use crate::env::Env;
@@ -53,7 +55,7 @@ impl Offsets {
             let topics = self.groups.get(&id);
             let group = groups.get(&id).unwrap_or(&Group::Absent);
             looked_at += 1 + topics.map_or(0, |topics| topics.values().map(BTreeMap::len).sum());
-            sweep_group(&id, group, topics, &mut room, env);
+            sweep_group(&id, group, topics, &self.pending, &mut room, env);
             self.swept = Some(id);
         };
         let wait = match is_more {
@@ -123,17 +125,22 @@ fn sweep_group(
     id: &GroupId,
     group: &Group,
     topics: Option<&Topics>,
+    pending: &Pending,
     room: &mut Room,
     env: &mut Env<'_>,
 ) {
     let emptiness = group.empty_since();
-    let mut is_any_left = false;
+    let mut is_any_left = pending.has_any(id);
     for (topic, partitions) in topics.into_iter().flatten() {
         let is_read = group.is_subscribed(topic);
         for (partition, committed) in partitions {
             let is_gone = Topic::of(committed, topic, env.image) != Topic::Same;
             let is_over = is_gone || (!is_read && is_expired(committed, emptiness, env));
-            if is_over && room.take(tombstone_bytes(id, topic)) {
+            // A tombstone would end the offset of the open transaction as well.
+            if is_over
+                && !pending.has(id, topic, *partition)
+                && room.take(tombstone_bytes(id, topic))
+            {
                 tombstone(id, topic, *partition, env.out);
             } else {
                 is_any_left = true;

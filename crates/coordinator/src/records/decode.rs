@@ -29,17 +29,8 @@ impl Record {
     /// # Errors
     /// If the bytes are not what they say they are, or of an unknown version.
     pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<Self>, RecordError> {
-        let mut r = Reader::new(key.clone());
-        let length = key.len();
-        let record_type = r
-            .i16()
-            .map_err(|_too_short| RecordError::NoType { length })?;
-        let fields = Fields {
-            record_type,
-            key: r,
-            value,
-        };
-        let record = match record_type {
+        let fields = Fields::new(key, value)?;
+        let record = match fields.record_type {
             // A value for the old key is laid out as version 0 of the new one.
             LegacyOffsetCommitKey::RECORD_TYPE | OffsetCommitKey::RECORD_TYPE => {
                 let (key, value) = fields.read::<OffsetCommitKey, _>()?;
@@ -72,14 +63,27 @@ fn owned(name: &str) -> Arc<str> {
     Arc::from(name)
 }
 
-struct Fields<'a> {
-    record_type: i16,
+pub(crate) struct Fields<'a> {
+    pub(crate) record_type: i16,
     /// After the type.
     key: Reader,
     value: Option<&'a Bytes>,
 }
 
-impl Fields<'_> {
+impl<'a> Fields<'a> {
+    pub(crate) fn new(key: &Bytes, value: Option<&'a Bytes>) -> Result<Self, RecordError> {
+        let length = key.len();
+        let mut key = Reader::new(key.clone());
+        let record_type = key
+            .i16()
+            .map_err(|_too_short| RecordError::NoType { length })?;
+        Ok(Self {
+            record_type,
+            key,
+            value,
+        })
+    }
+
     /// A part of a consumer group, and the group's name.
     fn consumer_part(self) -> Result<Option<(Str, ConsumerPart)>, RecordError> {
         Ok(Some(match self.record_type {
@@ -119,7 +123,7 @@ impl Fields<'_> {
         }))
     }
 
-    fn read<K: Message, V: Message>(mut self) -> Result<(K, Option<V>), RecordError> {
+    pub(crate) fn read<K: Message, V: Message>(mut self) -> Result<(K, Option<V>), RecordError> {
         let record_type = self.record_type;
         let key = K::decode(&mut self.key, 0).map_err(|source| RecordError::Key {
             record_type,

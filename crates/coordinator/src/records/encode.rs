@@ -134,7 +134,7 @@ fn text(name: &str) -> Str {
     Str::from(name)
 }
 
-fn pair<K: Message, V: Message>(
+pub(crate) fn pair<K: Message, V: Message>(
     record_type: i16,
     key: &K,
     version: i16,

@@ -14,6 +14,9 @@ mod tests;
 
 use protocol::{DecodeError, EncodeError};
 
+pub(crate) use self::decode::Fields;
+pub(crate) use self::encode::pair;
+
 /// Why bytes are not a record, or a record cannot become bytes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {

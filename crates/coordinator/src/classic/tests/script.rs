@@ -124,6 +124,7 @@ impl Script {
             generation_or_epoch: args.number("gen").unwrap_or(-1),
             instance_id: args.get("instance"),
             version: 9,
+            is_transactional: false,
         };
         let result = self.room.group().may_commit(&committer);
         let code = result.err().unwrap_or(ErrorCode::None).to_wire();

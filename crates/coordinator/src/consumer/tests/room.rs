@@ -334,6 +334,7 @@ impl Room {
             generation_or_epoch: epoch,
             instance_id: None,
             version,
+            is_transactional: false,
         };
         let may = self.slot.may_commit(&committer).and_then(|()| {
             let (topic, partition) = partition;

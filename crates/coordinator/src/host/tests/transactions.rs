@@ -1,0 +1,142 @@
+//! Offsets in transactions, live and after the log was read once more.
+
+use protocol::messages::offset_fetch::OffsetFetchRequestTopics;
+use protocol::records::Outcome::{Abort, Commit};
+use protocol::records::{EndTxnMarker, Outcome};
+
+use super::*;
+
+const UNSTABLE: (i64, i16) = (-1, 88);
+const NONE: (i64, i16) = (-1, 0);
+
+impl Scene {
+    fn answer_to(&mut self, request: &Request) -> Answer {
+        self.ask(0, request).expect("decided");
+        self.commit_all();
+        self.log
+            .answers
+            .pop()
+            .and_then(|it| it.1)
+            .expect("answered")
+    }
+
+    /// Commits that offset, in the producer's transaction if there is one.
+    fn write(&mut self, producer: Option<i64>, offset: i64) -> i16 {
+        let Request::OffsetCommit(mut commit) = commit() else {
+            unreachable!()
+        };
+        commit.topics[0].partitions[0].committed_offset = offset;
+        let request = match producer.map(|id| ProducerIdAndEpoch::new(id, 0)) {
+            Some(producer) => Request::TxnOffsetCommit { producer, commit },
+            None => Request::OffsetCommit(commit),
+        };
+        let Answer::OffsetCommit(answer) = self.answer_to(&request) else {
+            unreachable!()
+        };
+        answer.topics[0].partitions[0].error_code
+    }
+
+    fn end(&mut self, producer: i64, outcome: Outcome) -> Result<(), ErrorCode> {
+        let marker = Marker {
+            producer: ProducerIdAndEpoch::new(producer, 0),
+            end: EndTxnMarker {
+                outcome,
+                coordinator_epoch: 0,
+            },
+            bumps_epoch: false,
+        };
+        self.visit(|shard, log, _| {
+            shard.on_marker(marker, || {
+                log.markers.push((log.records.len(), marker));
+                Ok(log.end())
+            })
+        })
+    }
+
+    fn read(&mut self, require_stable: bool) -> (i64, i16) {
+        let topic = OffsetFetchRequestTopics {
+            name: "t".into(),
+            partition_indexes: vec![0],
+            ..OffsetFetchRequestTopics::default()
+        };
+        let group = OffsetFetchRequestGroup {
+            group_id: "g".into(),
+            topics: Some(vec![topic]),
+            ..OffsetFetchRequestGroup::default()
+        };
+        let request = Request::OffsetFetch {
+            group,
+            require_stable,
+        };
+        let Answer::OffsetFetch(answer) = self.answer_to(&request) else {
+            unreachable!()
+        };
+        let partition = &answer.topics[0].partitions[0];
+        (partition.committed_offset, partition.error_code)
+    }
+
+    /// What is shown without and with `require_stable`. The next coordinator shows the same.
+    fn shown(&mut self) -> [(i64, i16); 2] {
+        let live = [self.read(false), self.read(true)];
+        self.visit(|shard, log, _| shard.forget(log));
+        self.load();
+        assert_eq!([self.read(false), self.read(true)], live);
+        live
+    }
+}
+
+#[test]
+fn an_offset_is_unstable_until_its_marker_and_counts_only_if_that_commits() {
+    let mut scene = Scene::serving();
+    assert_eq!(scene.write(Some(1), 5), 0);
+    assert_eq!(scene.shown(), [NONE, UNSTABLE]);
+    scene.end(1, Commit).expect("written");
+    assert_eq!(scene.shown(), [(5, 0); 2]);
+    scene.write(Some(1), 6);
+    assert_eq!(scene.shown(), [(5, 0), UNSTABLE]);
+    scene.end(1, Abort).expect("written");
+    assert_eq!(scene.shown(), [(5, 0); 2]);
+}
+
+#[test]
+fn the_later_offset_in_the_log_wins_whichever_transaction_ends_first() {
+    for (later, shown) in [(Commit, 2), (Abort, 1)] {
+        let mut scene = Scene::serving();
+        scene.write(Some(1), 1);
+        scene.write(Some(2), 2);
+        scene.end(2, later).expect("written");
+        assert_eq!(scene.shown()[1], UNSTABLE);
+        scene.end(1, Commit).expect("written");
+        assert_eq!(scene.shown(), [(shown, 0); 2]);
+    }
+    let mut scene = Scene::serving();
+    scene.write(Some(1), 1);
+    scene.write(None, 2);
+    scene.end(1, Commit).expect("written");
+    assert_eq!(scene.shown(), [(2, 0); 2]);
+}
+
+#[test]
+fn a_deleted_group_does_not_come_back_with_a_transaction_that_was_open() {
+    let mut scene = Scene::serving();
+    scene.write(Some(1), 1);
+    let deleted = scene.answer_to(&Request::Delete("g".into()));
+    assert_eq!(deleted, Answer::Delete(ErrorCode::None));
+    scene.end(1, Commit).expect("written");
+    assert_eq!(scene.shown(), [NONE; 2]);
+}
+
+#[test]
+fn a_producer_that_the_log_refuses_is_told_so_and_the_groups_go_on() {
+    let mut scene = Scene::serving();
+    scene.log.appends_fail = true;
+    assert_eq!(scene.write(Some(1), 1), 47);
+    assert_eq!((scene.log.load_count, scene.read(true)), (0, NONE));
+}
+
+#[test]
+fn no_marker_is_written_behind_a_log_that_is_being_read() {
+    let mut scene = Scene::new();
+    assert_eq!(scene.end(1, Commit), Err(ErrorCode::NotLeaderOrFollower));
+    assert!(scene.log.markers.is_empty());
+}

@@ -1,0 +1,183 @@
+//! The markers of prepared transactions, on their way to the leaders of their partitions.
+//!
+//! They are sent until each partition has committed its own: again after a failure, and at once to a new leader. Only
+//! the answer to the newest sending counts. Otherwise a copy could still be under way when the next transaction begins,
+//! and the first protocol would take it for the end of that one.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::MetadataImage;
+use protocol::records::Marker;
+use types::{ErrorCode, NodeId, TopicPartition};
+
+use super::state::TransactionalId;
+
+/// Between two attempts for one transaction. A new leader is tried at once.
+const PAUSE_MIN: Duration = Duration::from_millis(5);
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+
+/// One transaction's marker for the partitions of one leader.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Markers {
+    /// Whose transaction it ends.
+    pub id: TransactionalId,
+    /// Where it goes.
+    pub leader: NodeId,
+    /// What is written.
+    pub marker: Marker,
+    /// To which partitions, in order.
+    pub partitions: Vec<TopicPartition>,
+    /// Tells this sending from all others of the same coordinator epoch.
+    pub number: u64,
+}
+
+/// The transactions whose markers are not all written.
+#[derive(Debug)]
+pub(super) struct Deliveries {
+    by_id: BTreeMap<TransactionalId, Delivery>,
+    next_number: u64,
+    /// No delivery wants to be tried again earlier. Monotonic.
+    retry_at: Option<Duration>,
+}
+
+#[derive(Debug)]
+struct Delivery {
+    marker: Marker,
+    /// The partitions that lack it, and the sending that is under way to each.
+    lacking: BTreeMap<TopicPartition, Option<Sent>>,
+    retry_at: Option<Duration>,
+    pause: Duration,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Sent {
+    leader: NodeId,
+    number: u64,
+}
+
+impl Deliveries {
+    pub(super) const fn new(next_number: u64) -> Self {
+        Self {
+            by_id: BTreeMap::new(),
+            next_number,
+            retry_at: None,
+        }
+    }
+
+    /// The number that no sending has had yet.
+    pub(super) const fn next_number(&self) -> u64 {
+        self.next_number
+    }
+
+    /// The transaction's outcome is committed. [`Deliveries::send`] follows.
+    pub(super) fn begin<'a>(
+        &mut self,
+        id: &TransactionalId,
+        marker: Marker,
+        partitions: impl Iterator<Item = &'a TopicPartition>,
+    ) {
+        let delivery = Delivery {
+            marker,
+            lacking: partitions.map(|it| (it.clone(), None)).collect(),
+            retry_at: None,
+            pause: PAUSE_MIN,
+        };
+        self.by_id.insert(Arc::clone(id), delivery);
+    }
+
+    /// What has to be sent for the transaction now. A partition that was deleted needs no marker.
+    pub(super) fn send(&mut self, id: &TransactionalId, image: &MetadataImage) -> Vec<Markers> {
+        let Some(delivery) = self.by_id.get_mut(id) else {
+            return Vec::new();
+        };
+        delivery.retry_at = None;
+        let mut by_leader: BTreeMap<NodeId, Markers> = BTreeMap::new();
+        delivery.lacking.retain(|partition, sent| {
+            let topic = image.topic(&partition.topic);
+            let Some(registration) = topic.and_then(|it| it.partition(partition.partition)) else {
+                return false;
+            };
+            let is_new = |leader: &NodeId| sent.is_none_or(|sent| sent.leader != *leader);
+            if let Some(leader) = registration.leader.filter(is_new) {
+                let markers = by_leader.entry(leader).or_insert_with(|| {
+                    self.next_number += 1;
+                    Markers {
+                        id: Arc::clone(id),
+                        leader,
+                        marker: delivery.marker,
+                        partitions: Vec::new(),
+                        number: self.next_number - 1,
+                    }
+                });
+                markers.partitions.push(partition.clone());
+                let number = markers.number;
+                *sent = Some(Sent { leader, number });
+            }
+            true
+        });
+        by_leader.into_values().collect()
+    }
+
+    /// The leader has answered with a code for each partition. Those without one have failed.
+    pub(super) fn on_answer(&mut self, markers: &Markers, codes: &[ErrorCode], now: Duration) {
+        let Some(delivery) = self.by_id.get_mut(&markers.id) else {
+            return;
+        };
+        for (place, partition) in markers.partitions.iter().enumerate() {
+            let Some(sent) = delivery.lacking.get_mut(partition) else {
+                continue;
+            };
+            if sent.is_none_or(|sent| sent.number != markers.number) {
+                continue;
+            }
+            // A partition that has seen a higher epoch has nothing open of this one.
+            if let Some(ErrorCode::None | ErrorCode::InvalidProducerEpoch) = codes.get(place) {
+                delivery.lacking.remove(partition);
+                continue;
+            }
+            *sent = None;
+            if delivery.retry_at.is_none() {
+                let at = now + delivery.pause;
+                delivery.retry_at = Some(at);
+                delivery.pause = (delivery.pause * 2).min(PAUSE_MAX);
+                self.retry_at = Some(self.retry_at.map_or(at, |known| known.min(at)));
+            }
+        }
+    }
+
+    /// Forgets the transaction if no partition lacks its marker, and returns whether it did.
+    pub(super) fn take_if_done(&mut self, id: &TransactionalId) -> bool {
+        let is_done = self.by_id.get(id).is_some_and(|it| it.lacking.is_empty());
+        is_done && self.by_id.remove(id).is_some()
+    }
+
+    /// All transactions.
+    pub(super) fn ids(&self) -> Vec<TransactionalId> {
+        self.by_id.keys().cloned().collect()
+    }
+
+    /// The transactions whose pause is over. [`Deliveries::send`] follows for each.
+    pub(super) fn take_due(&mut self, now: Duration) -> Vec<TransactionalId> {
+        if self.retry_at.is_none_or(|at| at > now) {
+            return Vec::new();
+        }
+        let times = || {
+            self.by_id
+                .iter()
+                .filter_map(|(id, it)| Some((id, it.retry_at?)))
+        };
+        let due = times()
+            .filter(|(_, at)| *at <= now)
+            .map(|(id, _)| Arc::clone(id))
+            .collect();
+        self.retry_at = times().map(|(_, at)| at).filter(|at| *at > now).min();
+        due
+    }
+
+    /// When [`Deliveries::take_due`] has something, or earlier.
+    pub(super) const fn next_deadline(&self) -> Option<Duration> {
+        self.retry_at
+    }
+}

@@ -1,0 +1,267 @@
+//! What a request changes of one transactional id. No time, no log, no waiting.
+//!
+//! `EndTxn` of the second protocol, where "again" is the epoch before the last one:
+//!
+//! ```text
+//!                     abort      abort again     commit     commit again
+//!  Empty              prepare    fenced          invalid    fenced
+//!  Ongoing            prepare    fenced          prepare    fenced
+//!  CompleteAbort      prepare    ok              invalid    invalid
+//!  CompleteCommit     prepare    invalid         invalid    ok
+//! ```
+
+use std::collections::BTreeSet;
+
+use protocol::records::Outcome;
+use types::{ErrorCode, ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
+
+use super::request::{Answer, Request};
+use super::state::{Phase, Protocol, Transaction};
+
+/// The highest epoch that a producer gets. The one above is kept for the markers that end or fence it.
+const EPOCH_MAX: i16 = i16::MAX - 1;
+
+/// What follows from a request.
+#[derive(Debug)]
+pub(super) enum Decision {
+    /// Nothing changes.
+    Answer(Answer),
+    /// This is written, and then answered.
+    Change(Transaction, Answer),
+    /// This abort is written, and the request is decided again when it is complete.
+    AbortFirst(Transaction),
+    /// The broker has no producer id at hand.
+    NeedsProducerId,
+}
+
+/// What the rules may look at besides the transaction.
+pub(super) struct Rules<'a> {
+    pub(super) now_ms: TimestampMs,
+    /// The cluster's, by which transactions are aborted in their producer's place.
+    pub(super) protocol: Protocol,
+    pub(super) new_producer_id: &'a mut dyn FnMut() -> Option<ProducerId>,
+}
+
+impl Rules<'_> {
+    /// A prepared transaction must be shown as complete, except to [`Request::Describe`].
+    pub(super) fn decide(&mut self, known: Option<&Transaction>, request: &Request) -> Decision {
+        let decided = match (request, known) {
+            (
+                Request::Init {
+                    timeout_ms,
+                    current,
+                },
+                _,
+            ) => self.init(known, *timeout_ms, *current),
+            (Request::Describe, None) => Err(ErrorCode::TransactionalIdNotFound),
+            (Request::Describe, Some(known)) => {
+                Ok(Decision::Answer(Answer::Described(Box::new(known.clone()))))
+            }
+            (_, None) => Err(ErrorCode::InvalidProducerIdMapping),
+            (
+                Request::Add {
+                    producer,
+                    partitions,
+                    protocol,
+                },
+                Some(known),
+            ) => check(known, *producer).map(|()| self.add(known, partitions, *protocol)),
+            (
+                Request::Verify {
+                    producer,
+                    partitions,
+                },
+                Some(known),
+            ) => check(known, *producer).map(|()| verify(known, partitions)),
+            (
+                Request::End {
+                    producer,
+                    outcome,
+                    protocol,
+                },
+                Some(known),
+            ) => match protocol {
+                Protocol::First => self.end_in_epoch(known, *producer, *outcome),
+                Protocol::Second => self.end_with_epoch(known, *producer, *outcome),
+            },
+        };
+        decided.unwrap_or_else(|code| Decision::Answer(Answer::Refused(code)))
+    }
+
+    /// The open transaction has passed its timeout. As in Kafka, only the second protocol lets its producer go on.
+    pub(super) fn time_out(&mut self, open: &Transaction) -> Transaction {
+        let may_go_on = self.protocol == Protocol::Second;
+        let mut aborted = self.abort_in_place(open, may_go_on);
+        if may_go_on && open.producer.epoch.0 >= EPOCH_MAX {
+            // The abort does not wait for an id. Without one the producer has to call `InitProducerId`.
+            aborted.next_id = (self.new_producer_id)();
+        }
+        aborted
+    }
+
+    fn init(
+        &mut self,
+        known: Option<&Transaction>,
+        timeout_ms: i32,
+        current: Option<ProducerIdAndEpoch>,
+    ) -> Result<Decision, ErrorCode> {
+        let is_again = known.is_some_and(|known| current.is_some() && known.former == current);
+        if let (Some(known), Some(current)) = (known, current)
+            && current != known.producer
+            && !is_again
+        {
+            return Err(ErrorCode::ProducerFenced);
+        }
+        let producer = match known {
+            Some(open) if open.phase == Phase::Ongoing => {
+                return Ok(Decision::AbortFirst(
+                    self.abort_in_place(open, current.is_some()),
+                ));
+            }
+            Some(known) if is_again && known.producer.epoch.0 <= EPOCH_MAX => known.producer,
+            Some(known) if known.producer.epoch.0 < EPOCH_MAX => raised(known.producer),
+            _ => match (self.new_producer_id)() {
+                Some(id) => ProducerIdAndEpoch::new(id.0, 0),
+                None => return Ok(Decision::NeedsProducerId),
+            },
+        };
+        let next = Transaction {
+            producer,
+            former: current,
+            next_id: None,
+            timeout_ms,
+            phase: Phase::Empty,
+            partitions: BTreeSet::new(),
+            started_ms: -1,
+            updated_ms: self.now_ms,
+            protocol: known.map_or(Protocol::First, |known| known.protocol),
+        };
+        Ok(Decision::Change(next, Answer::Producer(producer)))
+    }
+
+    fn add(
+        &self,
+        known: &Transaction,
+        partitions: &[TopicPartition],
+        protocol: Protocol,
+    ) -> Decision {
+        let is_open = known.phase == Phase::Ongoing;
+        if is_open && partitions.iter().all(|it| known.partitions.contains(it)) {
+            return Decision::Answer(Answer::Added);
+        }
+        let mut next = Transaction {
+            former: None,
+            phase: Phase::Ongoing,
+            started_ms: if is_open {
+                known.started_ms
+            } else {
+                self.now_ms
+            },
+            updated_ms: self.now_ms,
+            protocol,
+            ..known.clone()
+        };
+        next.partitions.extend(partitions.iter().cloned());
+        Decision::Change(next, Answer::Added)
+    }
+
+    /// `EndTxn` of the first protocol: the epoch stays.
+    fn end_in_epoch(
+        &self,
+        known: &Transaction,
+        producer: ProducerIdAndEpoch,
+        outcome: Outcome,
+    ) -> Result<Decision, ErrorCode> {
+        check(known, producer)?;
+        let answer = Answer::Producer(producer);
+        match known.phase {
+            Phase::Ongoing => Ok(Decision::Change(
+                self.prepared(known, outcome, Protocol::First),
+                answer,
+            )),
+            Phase::Complete(earlier) if earlier == outcome => Ok(Decision::Answer(answer)),
+            _ => Err(ErrorCode::InvalidTxnState),
+        }
+    }
+
+    /// `EndTxn` of the second protocol: the markers and the next transaction have the next epoch.
+    fn end_with_epoch(
+        &mut self,
+        known: &Transaction,
+        producer: ProducerIdAndEpoch,
+        outcome: Outcome,
+    ) -> Result<Decision, ErrorCode> {
+        if let Phase::Complete(earlier) = known.phase
+            && known.former == Some(producer)
+            && known.producer.epoch.0 <= EPOCH_MAX
+        {
+            return match earlier == outcome {
+                true => Ok(Decision::Answer(Answer::Producer(known.producer))),
+                false => Err(ErrorCode::InvalidTxnState),
+            };
+        }
+        check(known, producer)?;
+        let is_open = known.phase == Phase::Ongoing;
+        // A producer cannot know whether a leader has added a partition for it, so it may always abort.
+        if !is_open && outcome == Outcome::Commit {
+            return Err(ErrorCode::InvalidTxnState);
+        }
+        let mut next = Transaction {
+            producer: raised(producer),
+            former: Some(producer),
+            started_ms: if is_open {
+                known.started_ms
+            } else {
+                self.now_ms
+            },
+            ..self.prepared(known, outcome, Protocol::Second)
+        };
+        let mut answer = next.producer;
+        if producer.epoch.0 >= EPOCH_MAX {
+            let Some(id) = (self.new_producer_id)() else {
+                return Ok(Decision::NeedsProducerId);
+            };
+            next.next_id = Some(id);
+            answer = ProducerIdAndEpoch::new(id.0, 0);
+        }
+        Ok(Decision::Change(next, Answer::Producer(answer)))
+    }
+
+    /// Aborts without the producer's `EndTxn`. It may still be writing, so the markers have a higher epoch.
+    fn abort_in_place(&self, open: &Transaction, may_go_on: bool) -> Transaction {
+        Transaction {
+            producer: raised(open.producer),
+            former: may_go_on.then_some(open.producer),
+            ..self.prepared(open, Outcome::Abort, self.protocol)
+        }
+    }
+
+    fn prepared(&self, known: &Transaction, outcome: Outcome, protocol: Protocol) -> Transaction {
+        Transaction {
+            phase: Phase::Prepare(outcome),
+            updated_ms: self.now_ms,
+            protocol,
+            ..known.clone()
+        }
+    }
+}
+
+/// Whether that is the producer that may write.
+fn check(known: &Transaction, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
+    if producer.id != known.producer.id {
+        return Err(ErrorCode::InvalidProducerIdMapping);
+    }
+    if producer.epoch != known.producer.epoch || producer.epoch.0 > EPOCH_MAX {
+        return Err(ErrorCode::ProducerFenced);
+    }
+    Ok(())
+}
+
+fn verify(known: &Transaction, partitions: &[TopicPartition]) -> Decision {
+    let belongs = partitions.iter().map(|it| known.partitions.contains(it));
+    Decision::Answer(Answer::Verified(belongs.collect()))
+}
+
+const fn raised(producer: ProducerIdAndEpoch) -> ProducerIdAndEpoch {
+    ProducerIdAndEpoch::new(producer.id.0, producer.epoch.0.saturating_add(1))
+}

@@ -1,0 +1,119 @@
+//! What is known of one transactional id. Each record of the log has all of it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::records::Outcome;
+use types::{ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
+
+/// A transactional id, owned: a [`protocol::Str`] of a request would keep the whole request in memory.
+pub type TransactionalId = Arc<str>;
+
+/// Where a transaction stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    /// The producer has not begun one yet.
+    Empty,
+    /// It is open.
+    Ongoing,
+    /// Its outcome is decided, and markers are being written.
+    Prepare(Outcome),
+    /// Every partition has its marker.
+    Complete(Outcome),
+}
+
+impl Phase {
+    /// All of them, in the order of their numbers in the log.
+    pub const ALL: [Self; 6] = [
+        Self::Empty,
+        Self::Ongoing,
+        Self::Prepare(Outcome::Commit),
+        Self::Prepare(Outcome::Abort),
+        Self::Complete(Outcome::Commit),
+        Self::Complete(Outcome::Abort),
+    ];
+
+    /// Kafka's name.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Empty => "Empty",
+            Self::Ongoing => "Ongoing",
+            Self::Prepare(Outcome::Commit) => "PrepareCommit",
+            Self::Prepare(Outcome::Abort) => "PrepareAbort",
+            Self::Complete(Outcome::Commit) => "CompleteCommit",
+            Self::Complete(Outcome::Abort) => "CompleteAbort",
+        }
+    }
+}
+
+/// The rules by which a producer and its coordinator speak.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protocol {
+    /// `transaction.version` 0 and 1: the producer adds its partitions, and keeps its epoch from one transaction to the next.
+    First,
+    /// `transaction.version` 2 (KIP-890): leaders add the partitions, and each transaction has an epoch of its own.
+    Second,
+}
+
+impl Protocol {
+    /// That of a level of `transaction.version`.
+    #[must_use]
+    pub const fn of_level(level: i16) -> Self {
+        match level {
+            ..=1 => Self::First,
+            2.. => Self::Second,
+        }
+    }
+
+    /// The lowest level of `transaction.version` that has it.
+    #[must_use]
+    pub const fn level(self) -> i8 {
+        match self {
+            Self::First => 0,
+            Self::Second => 2,
+        }
+    }
+}
+
+/// A transactional id's producer, and its newest transaction.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Transaction {
+    /// The one producer that may write.
+    pub producer: ProducerIdAndEpoch,
+    /// What the producer was before its epoch was last raised, until it uses the new one: its answer may have been lost,
+    /// and it may ask again. `None` if that producer was fenced.
+    pub former: Option<ProducerIdAndEpoch>,
+    /// The id that the producer has once the markers are written, if they use up its last epoch.
+    pub next_id: Option<ProducerId>,
+    /// How long a transaction may stay open.
+    pub timeout_ms: i32,
+    /// Where it stands.
+    pub phase: Phase,
+    /// Where it may have records. Empty unless it is open or prepared.
+    pub partitions: BTreeSet<TopicPartition>,
+    /// When it began, -1 while [`Phase::Empty`]. Wall clock.
+    pub started_ms: TimestampMs,
+    /// When it last changed. Wall clock.
+    pub updated_ms: TimestampMs,
+    /// By which rules it was begun or, once it has ended, was ended.
+    pub protocol: Protocol,
+}
+
+impl Transaction {
+    /// What a prepared transaction becomes when all its markers are written. `None` for one that is not prepared.
+    pub(super) fn completed(&self, now_ms: TimestampMs) -> Option<Self> {
+        let Phase::Prepare(outcome) = self.phase else {
+            return None;
+        };
+        let next = self.next_id.map(|id| ProducerIdAndEpoch::new(id.0, 0));
+        Some(Self {
+            producer: next.unwrap_or(self.producer),
+            next_id: None,
+            phase: Phase::Complete(outcome),
+            partitions: BTreeSet::new(),
+            updated_ms: now_ms,
+            ..*self
+        })
+    }
+}

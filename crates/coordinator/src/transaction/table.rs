@@ -1,0 +1,189 @@
+//! The transactional ids of one partition, and when each one times out or expires.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::Str;
+use protocol::messages::list_transactions::ListTransactionsRequest;
+use regex::bytes::Regex;
+use types::{ErrorCode, ProducerId, TimestampMs};
+
+use super::record::Record;
+use super::state::{Phase, Transaction, TransactionalId};
+use crate::env::Now;
+use crate::records::RecordError;
+
+/// What the log of a partition says. An id costs nothing until it is asked about or its deadline has come.
+#[derive(Debug, Default)]
+pub struct Table {
+    entries: HashMap<TransactionalId, Entry>,
+    /// Monotonic.
+    deadlines: BTreeSet<(Duration, TransactionalId)>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    transaction: Transaction,
+    /// Its place in `deadlines`.
+    deadline: Option<Duration>,
+}
+
+impl Table {
+    /// The next record of the log, while it is being loaded.
+    ///
+    /// # Errors
+    /// If it cannot be read. It is passed over.
+    pub fn replay(&mut self, key: &Bytes, value: Option<&Bytes>) -> Result<(), RecordError> {
+        if let Some(record) = Record::decode(key, value)? {
+            self.set(record, None);
+        }
+        Ok(())
+    }
+
+    /// What is known of the id.
+    #[must_use]
+    pub fn get(&self, id: &str) -> Option<&Transaction> {
+        self.entries.get(id).map(|entry| &entry.transaction)
+    }
+
+    /// All ids, in no order.
+    pub fn iter(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
+        let entries = self.entries.iter();
+        entries.map(|(id, entry)| (id, &entry.transaction))
+    }
+
+    /// The id, without an allocation if it is known.
+    pub(super) fn id(&self, name: &str) -> TransactionalId {
+        let known = self.entries.get_key_value(name);
+        known.map_or_else(|| Arc::from(name), |(id, _)| Arc::clone(id))
+    }
+
+    /// The shard serves from now on: what is left of each id's time is counted from the wall clock.
+    pub(super) fn begin(&mut self, now: Now, expiration: Duration) {
+        for (id, entry) in &mut self.entries {
+            entry.deadline = deadline_of(&entry.transaction, now, expiration);
+            let deadline = entry.deadline.map(|at| (at, Arc::clone(id)));
+            self.deadlines.extend(deadline);
+        }
+    }
+
+    /// A record was decided.
+    pub(super) fn apply(&mut self, record: Record, now: Now, expiration: Duration) {
+        let deadline = match (self.entries.get(&record.id), &record.transaction) {
+            // The wall clock may have jumped since it began.
+            (Some(known), Some(next))
+                if known.transaction.phase == Phase::Ongoing && next.phase == Phase::Ongoing =>
+            {
+                known.deadline
+            }
+            (_, Some(next)) => deadline_of(next, now, expiration),
+            (_, None) => None,
+        };
+        self.set(record, deadline);
+    }
+
+    fn set(&mut self, Record { id, transaction }: Record, deadline: Option<Duration>) {
+        let before = match transaction {
+            Some(transaction) => self.entries.insert(
+                Arc::clone(&id),
+                Entry {
+                    transaction,
+                    deadline,
+                },
+            ),
+            None => self.entries.remove(&id),
+        };
+        let before = before.and_then(|entry| entry.deadline);
+        if before == deadline {
+            return;
+        }
+        if let Some(before) = before {
+            self.deadlines.remove(&(before, Arc::clone(&id)));
+        }
+        self.deadlines.extend(deadline.map(|at| (at, id)));
+    }
+
+    /// The id whose open transaction times out next, or that expires next, and when. Monotonic.
+    pub(super) fn next_deadline(&self) -> Option<&(Duration, TransactionalId)> {
+        self.deadlines.first()
+    }
+}
+
+/// A clock that was ahead when the record was written does not make the time longer.
+fn deadline_of(transaction: &Transaction, now: Now, expiration: Duration) -> Option<Duration> {
+    let millis = |ms: i64| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
+    let (since_ms, time) = match transaction.phase {
+        Phase::Ongoing => (
+            transaction.started_ms,
+            millis(transaction.timeout_ms.into()),
+        ),
+        Phase::Empty | Phase::Complete(_) => (transaction.updated_ms, expiration),
+        Phase::Prepare(_) => return None,
+    };
+    let passed = millis(now.wall_ms.saturating_sub(since_ms));
+    Some(now.monotonic + time.saturating_sub(passed))
+}
+
+/// Which ids a `ListTransactions` asks for.
+#[derive(Debug)]
+pub struct Filter {
+    /// `None` for all.
+    phases: Option<Vec<Phase>>,
+    /// Empty for all.
+    producer_ids: BTreeSet<ProducerId>,
+    /// Transactions that began before that.
+    started_before_ms: Option<TimestampMs>,
+    pattern: Option<Regex>,
+}
+
+impl Filter {
+    /// # Errors
+    /// [`ErrorCode::InvalidRegularExpression`].
+    pub fn new(request: &ListTransactionsRequest, now_ms: TimestampMs) -> Result<Self, ErrorCode> {
+        let names = &request.state_filters;
+        let is_named = |phase: &Phase| names.iter().any(|name| **name == *phase.name());
+        let pattern = request.transactional_id_pattern.as_deref();
+        let pattern = pattern
+            .filter(|it| !it.is_empty())
+            .map(crate::consumer::compile_regex);
+        let duration_ms = request.duration_filter;
+        Ok(Self {
+            phases: (!names.is_empty()).then(|| Phase::ALL.into_iter().filter(is_named).collect()),
+            producer_ids: request
+                .producer_id_filters
+                .iter()
+                .copied()
+                .map(ProducerId)
+                .collect(),
+            started_before_ms: (duration_ms >= 0).then(|| now_ms.saturating_sub(duration_ms)),
+            pattern: pattern
+                .transpose()
+                .map_err(|_why| ErrorCode::InvalidRegularExpression)?,
+        })
+    }
+
+    /// Whether Kafka has a state of that name. Two of them are never shown.
+    #[must_use]
+    pub fn knows_state(name: &Str) -> bool {
+        let mut shown = Phase::ALL.iter();
+        shown.any(|phase| **name == *phase.name())
+            || ["Dead", "PrepareEpochFence"].contains(&&**name)
+    }
+
+    /// Whether the id is asked for.
+    #[must_use]
+    pub fn passes(&self, id: &str, transaction: &Transaction) -> bool {
+        let (phases, ids) = (self.phases.as_ref(), &self.producer_ids);
+        phases.is_none_or(|phases| phases.contains(&transaction.phase))
+            && (ids.is_empty() || ids.contains(&transaction.producer.id))
+            && self
+                .started_before_ms
+                .is_none_or(|ms| transaction.started_ms < ms)
+            && self
+                .pattern
+                .as_ref()
+                .is_none_or(|it| it.is_match(id.as_bytes()))
+    }
+}

@@ -1,0 +1,217 @@
+//! What leaves when: answers, markers and records.
+
+use super::*;
+
+const FIRST: ProducerIdAndEpoch = producer(1, 0);
+
+#[test]
+fn neither_answer_nor_marker_leaves_before_the_outcome_is_committed() {
+    let mut scene = Scene::open(2);
+    scene.ask(end(FIRST, Commit));
+    scene.ask(end(FIRST, Commit));
+    assert!(scene.broker.answers.is_empty() && scene.broker.sent.is_empty());
+    scene.commit_all();
+    assert_eq!(scene.answers(), [is(1, 1), is(1, 1)]);
+    let sent = scene.broker.sent.iter();
+    let sent: Vec<_> = sent
+        .map(|it| (it.leader.0, it.marker.producer, it.marker.bumps_epoch))
+        .collect();
+    assert_eq!(sent, [(0, producer(1, 1), true), (1, producer(1, 1), true)]);
+}
+
+#[test]
+fn a_partition_is_not_confirmed_before_it_is_committed_that_it_was_added() {
+    let mut scene = Scene::new(2);
+    scene.call(init(None));
+    scene.ask(add(FIRST, &[0]));
+    scene.ask(Request::Verify {
+        producer: FIRST,
+        partitions: partitions(&[0, 1]),
+    });
+    assert!(scene.broker.answers.is_empty());
+    scene.commit_all();
+    assert_eq!(
+        scene.answers(),
+        [Answer::Added, Answer::Verified(vec![true, false])]
+    );
+}
+
+#[test]
+fn the_next_transaction_waits_for_the_last_marker_and_shares_one_batch_with_complete() {
+    let mut scene = Scene::open(2);
+    scene.ask(end(FIRST, Commit));
+    scene.commit_all();
+    scene.answers();
+    scene.ask(add(producer(1, 1), &[0]));
+    scene.ask(add(producer(1, 1), &[1]));
+    let first = scene.broker.sent.remove(0);
+    scene.answer_markers(&first, ErrorCode::None);
+    assert_eq!(scene.logged().len(), 3);
+    scene.settle();
+    assert_eq!(scene.answers(), [Answer::Added, Answer::Added]);
+    assert_eq!(
+        scene.logged()[2..],
+        ["PrepareCommit", "CompleteCommit", "Ongoing"]
+    );
+    assert_eq!(scene.broker.batch_count, 4);
+}
+
+#[test]
+fn a_request_that_waits_too_long_is_refused_as_in_kafka() {
+    let mut scene = Scene::open(2);
+    scene.ask(init(None));
+    scene.commit_all();
+    scene.pass(999);
+    assert!(scene.broker.answers.is_empty());
+    scene.pass(1);
+    assert_eq!(
+        scene.answers(),
+        [Answer::Refused(ErrorCode::ConcurrentTransactions)]
+    );
+}
+
+#[test]
+fn the_next_coordinator_completes_what_was_prepared_once_it_is_committed() {
+    let mut scene = Scene::open(2);
+    scene.ask(end(FIRST, Commit));
+    scene.fail_over();
+    scene.ask(Request::Describe);
+    let codes = [
+        ErrorCode::NotCoordinator,
+        ErrorCode::CoordinatorLoadInProgress,
+    ];
+    assert_eq!(scene.answers(), codes.map(Answer::Refused));
+    assert!(scene.broker.sent.is_empty());
+    let sent = scene.settle();
+    assert_eq!(sent.len(), 2);
+    assert_eq!(
+        (
+            sent[0].marker.end.outcome,
+            sent[0].marker.end.coordinator_epoch
+        ),
+        (Commit, 1)
+    );
+    assert_eq!(scene.call(end(FIRST, Commit)), is(1, 1));
+    scene.pass(100);
+    assert_eq!(scene.logged().last(), Some(&"CompleteCommit"));
+}
+
+#[test]
+fn markers_follow_their_partition_and_only_the_newest_sending_counts() {
+    let mut scene = Scene::open(2);
+    scene.ask(end(FIRST, Abort));
+    scene.commit_all();
+    let [of_0, of_1] = std::mem::take(&mut scene.broker.sent)
+        .try_into()
+        .expect("two");
+    scene.answer_markers(&of_0, ErrorCode::NotEnoughReplicas);
+    assert!(scene.broker.sent.is_empty());
+    scene.pass(5);
+    assert_eq!(scene.settle()[0].partitions, partitions(&[0]));
+    scene.image = image(2, &[Some(0), Some(0)]);
+    scene.visit(|shard, broker, at| shard.on_topics(broker, at));
+    scene.answer_markers(&of_1, ErrorCode::None);
+    scene.pass(100);
+    assert_eq!(scene.logged().last(), Some(&"PrepareAbort"));
+    assert_eq!(scene.settle()[0].leader.0, 0);
+    scene.pass(100);
+    assert_eq!(scene.logged().last(), Some(&"CompleteAbort"));
+}
+
+#[test]
+fn a_partition_without_a_leader_is_waited_for_until_it_is_deleted() {
+    let mut scene = Scene::open(2);
+    scene.image = image(2, &[Some(0), None]);
+    scene.call(end(FIRST, Commit));
+    scene.pass(10_000);
+    assert_eq!(scene.logged().last(), Some(&"PrepareCommit"));
+    scene.image = image(2, &[Some(0)]);
+    scene.visit(|shard, broker, at| shard.on_topics(broker, at));
+    scene.pass(100);
+    assert_eq!(scene.logged().last(), Some(&"CompleteCommit"));
+}
+
+#[test]
+fn a_timeout_counts_from_the_first_partition_also_for_the_next_coordinator() {
+    let mut scene = Scene::new(2);
+    scene.call(init(None));
+    scene.pass(5000);
+    scene.call(add(FIRST, &[0]));
+    scene.pass(TIMEOUT_MS / 2);
+    scene.call(add(FIRST, &[1]));
+    scene.fail_over();
+    scene.pass(TIMEOUT_MS / 2 - 1);
+    assert!(scene.broker.timed_out.is_empty());
+    scene.pass(1);
+    assert_eq!(scene.broker.timed_out, [ID]);
+    let marker = scene.settle()[0].marker;
+    assert_eq!(
+        (marker.producer, marker.end.outcome),
+        (producer(1, 1), Abort)
+    );
+}
+
+#[test]
+fn nothing_is_decided_while_nothing_can_be_written_and_all_of_it_afterwards() {
+    let mut scene = Scene::open(2);
+    scene.broker.refusal = Some(Refusal::CannotWrite);
+    let unavailable = Answer::Refused(ErrorCode::CoordinatorNotAvailable);
+    assert_eq!(scene.call(end(FIRST, Commit)), unavailable);
+    scene.pass(TIMEOUT_MS);
+    scene.broker.refusal = None;
+    scene.pass(200);
+    scene.settle();
+    scene.broker.refusal = Some(Refusal::CannotWrite);
+    scene.pass(1000);
+    assert_eq!(scene.logged().last(), Some(&"PrepareAbort"));
+    scene.broker.refusal = None;
+    scene.pass(200);
+    assert_eq!(scene.logged().last(), Some(&"CompleteAbort"));
+}
+
+#[test]
+fn an_epoch_that_could_not_be_written_is_forgotten() {
+    let mut scene = Scene::open(2);
+    scene.broker.appends_fail = true;
+    assert_eq!(
+        scene.call(init(None)),
+        Answer::Refused(ErrorCode::NotCoordinator)
+    );
+    assert_eq!(scene.broker.load_count, 1);
+    scene.broker.appends_fail = false;
+    scene.load();
+    assert_eq!(scene.call(end(FIRST, Commit)), is(1, 1));
+}
+
+#[test]
+fn a_coordinator_that_may_be_deposed_answers_only_through_its_followers() {
+    let mut scene = Scene::open(2);
+    scene.broker.is_cut_off = true;
+    scene.ask(add(producer(1, 7), &[0]));
+    assert!(scene.broker.answers.is_empty());
+    scene.pass(5000);
+    assert_eq!(
+        scene.answers(),
+        [Answer::Refused(ErrorCode::CoordinatorNotAvailable)]
+    );
+    assert_eq!(scene.call(add(FIRST, &[0])), Answer::Added);
+}
+
+#[test]
+fn an_id_expires_unless_its_transaction_is_open_and_costs_no_wakeup_before() {
+    let mut scene = Scene::open(2);
+    assert_eq!(scene.due, Some(scene.now + Duration::from_mins(1)));
+    scene.call(end(FIRST, Commit));
+    scene.pass(3_599_999);
+    assert!(matches!(
+        scene.call(Request::Describe),
+        Answer::Described(_)
+    ));
+    scene.pass(1);
+    let unknown = Answer::Refused(ErrorCode::InvalidProducerIdMapping);
+    assert_eq!(scene.call(add(producer(1, 1), &[0])), unknown);
+    assert_eq!(
+        (scene.logged().last(), scene.due),
+        (Some(&"tombstone"), None)
+    );
+}
