@@ -35,6 +35,7 @@ use crate::measuring::lag::{self, OwnEnds};
 use crate::observer::Observer;
 use crate::replica;
 use crate::state::{BrokerOptions, BrokerState};
+use crate::transactions::{self, FromBrokers};
 
 /// How long a stopping broker waits for its leaderships to be taken over.
 const HANDOVER_MAX: Duration = Duration::from_secs(5);
@@ -192,6 +193,11 @@ impl Broker {
             state.groups.run(stop).await;
             Ok(())
         });
+        let coordinating = transactions::run(Arc::clone(&self.state), self.stop_tasks.clone());
+        self.spawn("transactions", async move {
+            coordinating.await;
+            Ok(())
+        });
         let measuring = lag::keep_history(Arc::clone(&self.state), self.stop_tasks.clone());
         self.spawn("lag of groups", async move {
             measuring.await;
@@ -214,6 +220,7 @@ impl Broker {
         let config = TransportConfig::bulk();
         let (preface, connections) = InterBroker::pair(Arc::clone(&self.state));
         let (listener, incoming, others) = rpc::replication::listen(&config, connections);
+        let listener = listener.serving(Arc::new(FromBrokers(Arc::clone(&state))));
         let audits = rpc::audit::service(Arc::new(Replicas::new(Arc::clone(&state))));
         let groups = rpc::groups::service(Arc::new(MovedGroups::new(Arc::clone(&state.groups))));
         let ends = rpc::lag::service(Arc::new(OwnEnds(Arc::clone(&state))));
@@ -328,7 +335,8 @@ impl Broker {
     /// # Cancel safety
     /// Dropping the future stops the broker without goodbye.
     pub async fn shutdown_within(mut self, patience: Duration) {
-        self.state.groups.close();
+        self.state.groups.shards.close();
+        self.state.transactions.shards.close();
         let is_replaced = matches!(&*self.failure.borrow(), Some(BrokerError::Register(_)));
         if self.state.config.sessions.controlled_shutdown_enable && !is_replaced {
             self.stage.send_replace(Stage::HandingOver);

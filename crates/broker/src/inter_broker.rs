@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! net::server ── "PRI " ──► InterBroker ──► rpc::replication::listen ─┬─► Replication
+//!                                                                     ├─► Requests, about transactions
 //!                                                                     └─► tonic's server: Audit, Groups, Lag
 //! ```
 

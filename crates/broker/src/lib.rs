@@ -22,6 +22,7 @@ mod disk_space;
 mod error;
 mod fetch_session;
 mod groups;
+mod hosting;
 mod images;
 mod inter_broker;
 mod lease;
@@ -42,6 +43,7 @@ mod state;
 mod subscriptions;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod troubled;
 mod unclaimed;
 mod usage;

@@ -27,37 +27,33 @@ impl ProducerIds {
         }
     }
 
-    /// The next id, of a new block if the current one is used up.
+    /// The next id of the current block.
+    pub(crate) fn take(&self) -> Option<ProducerId> {
+        self.block.lock().next().map(ProducerId)
+    }
+
+    /// Reserves a new block, unless the current one has ids left.
     ///
     /// # Errors
     /// No controller reserved a block within `timeout`.
     ///
     /// # Cancel safety
     /// A dropped call may have used up a block, which is harmless.
-    pub(crate) async fn next(
+    pub(crate) async fn reserve(
         &self,
         controllers: &ControllerClient,
         broker: (NodeId, BrokerEpoch),
         timeout: Duration,
-    ) -> Result<ProducerId, rpc::Error> {
-        loop {
-            if let Some(id) = self.take() {
-                return Ok(id);
-            }
-            let permit = self.reserving.acquire().await;
-            debug_assert!(permit.is_ok(), "the semaphore is never closed");
-            if let Some(id) = self.take() {
-                return Ok(id);
-            }
-            let block = controllers
-                .allocate_producer_ids(broker.0, broker.1, timeout)
-                .await?;
-            *self.block.lock() =
-                block.first.0..block.first.0.saturating_add(i64::from(block.count));
+    ) -> Result<(), rpc::Error> {
+        let permit = self.reserving.acquire().await;
+        debug_assert!(permit.is_ok(), "the semaphore is never closed");
+        if !self.block.lock().is_empty() {
+            return Ok(());
         }
-    }
-
-    fn take(&self) -> Option<ProducerId> {
-        self.block.lock().next().map(ProducerId)
+        let block = controllers
+            .allocate_producer_ids(broker.0, broker.1, timeout)
+            .await?;
+        *self.block.lock() = block.first.0..block.first.0.saturating_add(i64::from(block.count));
+        Ok(())
     }
 }

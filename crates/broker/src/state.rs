@@ -26,6 +26,7 @@ use crate::creating::AutoCreate;
 use crate::disk_space::DiskSpace;
 use crate::fetch_session::{Limits, SessionCache};
 use crate::groups::Groups;
+use crate::hosting::Surroundings;
 use crate::images::Images;
 use crate::lease::Lease;
 use crate::measured::Measured;
@@ -36,6 +37,7 @@ use crate::recently_lost::RecentlyLost;
 use crate::replica::Replication;
 use crate::response_budget::ResponseBudget;
 use crate::subscriptions::Subscriptions;
+use crate::transactions::Transactions;
 use crate::troubled::Troubled;
 use crate::unclaimed::Unclaimed;
 use crate::usage::Usage;
@@ -85,7 +87,7 @@ pub(crate) struct BrokerState {
     pub(crate) dialler: Dialler,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) auto_create: AutoCreate,
-    pub(crate) producer_ids: ProducerIds,
+    pub(crate) producer_ids: Arc<ProducerIds>,
     pub(crate) partitions: Partitions,
     pub(crate) fetch_sessions: SessionCache,
     pub(crate) timers: Arc<Timers>,
@@ -97,6 +99,7 @@ pub(crate) struct BrokerState {
     pub(crate) events: Arc<Recorder>,
     pub(crate) recently_lost: RecentlyLost,
     pub(crate) groups: Arc<Groups>,
+    pub(crate) transactions: Arc<Transactions>,
     pub(crate) lease: Arc<Lease>,
     pub(crate) images: Arc<Images>,
     /// One thread at a time acts on what the cluster decided.
@@ -125,14 +128,16 @@ impl BrokerState {
         let events = Arc::<Recorder>::default();
         let disk_space = DiskSpace::new(options.config.node_id, Arc::clone(&events));
         let workers = Arc::new(Workers::new("worker", WORKER_THREADS_MAX, WORKER_JOBS_MAX));
-        let groups = Groups::new(
-            Arc::clone(&options.config),
-            Arc::clone(&options.clock),
-            Arc::clone(&images),
-            Arc::clone(&lease),
-            Arc::clone(&workers),
-            options.dialler.clone(),
-        );
+        let broker = Surroundings {
+            clock: Arc::clone(&options.clock),
+            images: Arc::clone(&images),
+            lease: Arc::clone(&lease),
+            workers: Arc::clone(&workers),
+        };
+        let producer_ids = Arc::new(ProducerIds::new());
+        let transactions =
+            Transactions::new(&options.config, broker.clone(), Arc::clone(&producer_ids));
+        let groups = Groups::new(Arc::clone(&options.config), broker, options.dialler.clone());
         let subscriptions =
             Subscriptions::new(&options.config.client_telemetry, &options.clock, &images);
         let clients = Arc::downgrade(&subscriptions.clients);
@@ -140,6 +145,7 @@ impl BrokerState {
         Arc::new(Self {
             subscriptions,
             groups,
+            transactions,
             lease,
             images,
             workers,
@@ -151,7 +157,7 @@ impl BrokerState {
             dialler: options.dialler,
             clock: options.clock,
             auto_create: AutoCreate::default(),
-            producer_ids: ProducerIds::new(),
+            producer_ids,
             partitions: Partitions::default(),
             fetch_sessions: SessionCache::new(Limits {
                 slots: usize::try_from(slots).unwrap_or(0),
@@ -226,6 +232,15 @@ impl BrokerState {
     /// The controllers took this broker in.
     pub(crate) fn set_broker_epoch(&self, epoch: BrokerEpoch) {
         self.broker_epoch.store(epoch.0, Ordering::Relaxed);
+    }
+
+    /// See [`ProducerIds::reserve`].
+    pub(crate) async fn reserve_producer_ids(&self) -> Result<(), rpc::Error> {
+        let broker = (self.node_id(), self.broker_epoch());
+        let timeout = self.config.sockets.request_timeout;
+        self.producer_ids
+            .reserve(&self.controllers, broker, timeout)
+            .await
     }
 
     /// Begins to keep events, once the broker is registered.

@@ -4,10 +4,6 @@
 //! broken. What would change something is not served.
 
 use net::server::Reply;
-use protocol::messages::describe_transactions::{
-    self, DescribeTransactionsRequest, DescribeTransactionsResponse,
-};
-use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 use protocol::messages::share_group_describe::{
     self, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
 };
@@ -18,50 +14,6 @@ use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
 use super::Ctx;
-
-/// The states of a transaction that a client may filter by.
-const TRANSACTION_STATES: [&str; 8] = [
-    "Empty",
-    "Ongoing",
-    "PrepareCommit",
-    "PrepareAbort",
-    "CompleteCommit",
-    "CompleteAbort",
-    "Dead",
-    "PrepareEpochFence",
-];
-
-pub(crate) fn list_transactions(ctx: &Ctx<'_>, request: ListTransactionsRequest) -> Reply {
-    let mut unknown = request.state_filters;
-    unknown.retain(|state| !TRANSACTION_STATES.contains(&&**state));
-    ctx.respond(&ListTransactionsResponse {
-        unknown_state_filters: unknown,
-        ..ListTransactionsResponse::default()
-    })
-}
-
-pub(crate) fn describe_transactions(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> Reply {
-    let ids = request.transactional_ids.into_iter();
-    let states = ids.map(|transactional_id| {
-        let resource = ResourceKind::TransactionalId;
-        let code = match &*transactional_id {
-            id if !ctx.may(Operation::Describe, resource, id) => {
-                ErrorCode::TransactionalIdAuthorizationFailed
-            }
-            "" => ErrorCode::InvalidRequest,
-            _ => ErrorCode::TransactionalIdNotFound,
-        };
-        describe_transactions::TransactionState {
-            error_code: code.to_wire(),
-            transactional_id,
-            ..describe_transactions::TransactionState::default()
-        }
-    });
-    ctx.respond(&DescribeTransactionsResponse {
-        transaction_states: states.collect(),
-        ..DescribeTransactionsResponse::default()
-    })
-}
 
 /// Why the group is not described: those who may not see it are not told that it does not exist.
 fn code_of(ctx: &Ctx<'_>, group_id: &str) -> ErrorCode {

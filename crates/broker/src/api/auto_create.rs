@@ -14,6 +14,7 @@ use types::ErrorCode;
 use super::Ctx;
 use crate::groups::OFFSETS_TOPIC;
 use crate::state::BrokerState;
+use crate::transactions::TRANSACTIONS_TOPIC;
 
 /// Version 7 answers with ids; any would do.
 const VERSION: i16 = 7;
@@ -55,29 +56,44 @@ fn counts(config: &ServerConfig) -> (i32, i16) {
     )
 }
 
-/// Sets the creation of the topic that keeps groups and their offsets going. It is small in a small
-/// cluster; the controller adds replicas as brokers join.
+/// Sets the creation of the topic that keeps groups and their offsets going.
 pub(super) fn start_offsets_topic(ctx: &Ctx<'_>) {
     let offsets = &ctx.state.config.offsets;
+    let (partition_count, segment_bytes) = (
+        offsets.offsets_topic_num_partitions,
+        offsets.offsets_topic_segment_bytes,
+    );
+    start_internal(ctx, OFFSETS_TOPIC, partition_count, segment_bytes);
+}
+
+/// The same for the topic that keeps transactional ids.
+pub(super) fn start_transactions_topic(ctx: &Ctx<'_>) {
+    let config = &ctx.state.config.transactions;
+    let (partition_count, segment_bytes) = (
+        config.transaction_state_log_num_partitions,
+        config.transaction_state_log_segment_bytes,
+    );
+    start_internal(ctx, TRANSACTIONS_TOPIC, partition_count, segment_bytes);
+}
+
+/// A coordinator's topic has few replicas in a small cluster; the controller adds more as brokers join.
+fn start_internal(ctx: &Ctx<'_>, name: &'static str, num_partitions: i32, segment_bytes: i32) {
     let config = |name, value: &str| CreatableTopicConfig {
         name: Str::from_static(name),
         value: Some(value.into()),
     };
     let creatable = |name: &Str| CreatableTopic {
         name: name.clone(),
-        num_partitions: offsets.offsets_topic_num_partitions,
+        num_partitions,
         replication_factor: -1,
         configs: vec![
             config("cleanup.policy", "compact"),
             config("compression.type", "producer"),
-            config(
-                "segment.bytes",
-                &offsets.offsets_topic_segment_bytes.to_string(),
-            ),
+            config("segment.bytes", &segment_bytes.to_string()),
         ],
         ..CreatableTopic::default()
     };
-    let names = vec![Str::from_static(OFFSETS_TOPIC)];
+    let names = vec![Str::from_static(name)];
     begin(ctx, names, By::Broker, creatable);
 }
 

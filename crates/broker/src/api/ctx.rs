@@ -153,6 +153,31 @@ impl Ctx<'_> {
         let responder = self.responder();
         Reply::Later(Box::pin(async move { responder.encode(&response.await) }))
     }
+
+    /// Goes on with the request when the future is done. The connection's later requests wait until then.
+    pub(crate) fn defer<T>(
+        &self,
+        awaited: impl Future<Output = T> + Send + 'static,
+        resume: impl FnOnce(&Ctx<'_>, T) -> Reply + Send + 'static,
+    ) -> Reply {
+        let (state, connection) = (Arc::clone(self.state), self.connection.clone());
+        let (header, metered, timed) = (
+            self.header.clone(),
+            self.metered.cloned(),
+            self.timed.clone(),
+        );
+        Reply::Deferred(Box::pin(async move {
+            let outcome = awaited.await;
+            let ctx = Ctx {
+                state: &state,
+                connection: &connection,
+                header: &header,
+                metered: metered.as_ref(),
+                timed,
+            };
+            resume(&ctx, outcome)
+        }))
+    }
 }
 
 /// Encodes the response to one request.

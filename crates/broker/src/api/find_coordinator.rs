@@ -1,15 +1,17 @@
 //! `FindCoordinator` (10): who coordinates a group or a transaction.
 //!
-//! A group's coordinator is the leader of its partition of `__consumer_offsets`, which is created when
-//! the first group asks. There are no transactions yet: the broker that is asked says so itself, at once, to
-//! clients that come with one (see [`super::absent`] and [`super::init_producer_id`]).
+//! A group's coordinator is the leader of its partition of `__consumer_offsets`, a transactional id's that of its
+//! partition of `__transaction_state`. Each topic is created when it is first needed. In a cluster that has no
+//! transactions yet, the broker that is asked names itself, and then refuses the id (see [`super::transaction`]).
 //!
 //! A client asks most urgently when its coordinator has just died, and before the controller has
 //! decided: the answer then waits for the controller's word (see [`crate::recently_lost`]).
 
 use std::sync::Arc;
 
+use coordinator::transaction::{self, TRANSACTIONS_TOPIC};
 use metadata::MetadataImage;
+use metadata::feature::RaudalVersion;
 use net::server::Reply;
 use protocol::Str;
 use protocol::messages::find_coordinator::{
@@ -18,6 +20,7 @@ use protocol::messages::find_coordinator::{
 use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, NodeId};
 
+use super::transaction::are_served;
 use super::view::{Address, View};
 use super::{Ctx, auto_create};
 use crate::access::Asker;
@@ -38,13 +41,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
         version: ctx.version(),
         asker: Asker::of(ctx.connection),
     };
-    let may_see = |group: &Str| ctx.may(Operation::Describe, ResourceKind::Group, group);
-    if asked.request.key_type == GROUP
-        && ctx.image().topic(OFFSETS_TOPIC).is_none()
-        && asked.keys().iter().any(may_see)
-    {
-        auto_create::start_offsets_topic(ctx);
-    }
+    create_topic_if_needed(ctx, &asked);
     if ctx.state.recently_lost.may_answer_at_once(ctx.connection)
         || !asked.is_about_others(ctx.state)
     {
@@ -59,6 +56,36 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
             .await;
         asked.answer(&state)
     })
+}
+
+fn create_topic_if_needed(ctx: &Ctx<'_>, asked: &Asked) {
+    let is_needed = |topic, kind| {
+        let may_see = |key: &Str| ctx.may(Operation::Describe, kind, key);
+        ctx.image().topic(topic).is_none() && asked.keys().iter().any(may_see)
+    };
+    match asked.request.key_type {
+        GROUP if is_needed(OFFSETS_TOPIC, ResourceKind::Group) => {
+            auto_create::start_offsets_topic(ctx);
+        }
+        TRANSACTION
+            if are_served(ctx) && is_needed(TRANSACTIONS_TOPIC, ResourceKind::TransactionalId) =>
+        {
+            auto_create::start_transactions_topic(ctx);
+        }
+        _ => {}
+    }
+}
+
+/// The leader of the partition that keeps the key.
+fn leader_of(image: &MetadataImage, key_type: i8, key: &str) -> Option<NodeId> {
+    let partition = match key_type {
+        GROUP => partition_of(image, key)?.1,
+        TRANSACTION => image
+            .topic(TRANSACTIONS_TOPIC)?
+            .partition(transaction::partition_of(image, key)?)?,
+        _ => return None,
+    };
+    partition.leader
 }
 
 /// A question, and who asks.
@@ -82,14 +109,11 @@ impl Asked {
         }
     }
 
-    /// The leaders of the groups' partitions, where there are any.
+    /// The leaders of the keys' partitions, where there are any.
     fn leaders(&self, image: &MetadataImage) -> Vec<NodeId> {
-        if self.request.key_type != GROUP {
-            return Vec::new();
-        }
-        let partitions = self.keys().iter().map(|key| partition_of(image, key));
-        let leaders = partitions.filter_map(|found| found?.1.leader);
-        leaders.collect()
+        let keys = self.keys().iter();
+        keys.filter_map(|key| leader_of(image, self.request.key_type, key))
+            .collect()
     }
 
     fn is_about_others(&self, state: &BrokerState) -> bool {
@@ -122,8 +146,11 @@ fn response(
         TRANSACTION if !may_see(ResourceKind::TransactionalId, key) => {
             Err(ErrorCode::TransactionalIdAuthorizationFailed)
         }
-        GROUP => coordinator_of(view, key),
-        TRANSACTION => reachable(view, local),
+        TRANSACTION if !RaudalVersion::of(view.image).has_transactions() => reachable(view, local),
+        GROUP | TRANSACTION => {
+            let leader = leader_of(view.image, request.key_type, key);
+            reachable(view, leader.ok_or(ErrorCode::CoordinatorNotAvailable)?)
+        }
         // Those of share groups too, which there are not: the code is one that clients do not retry.
         _ => Err(ErrorCode::InvalidRequest),
     };
@@ -137,13 +164,7 @@ fn response(
     }
 }
 
-/// The leader of the group's partition, if it is in service and the client can reach it.
-fn coordinator_of(view: View<'_>, group_id: &str) -> Found {
-    let unavailable = ErrorCode::CoordinatorNotAvailable;
-    let (_, partition) = partition_of(view.image, group_id).ok_or(unavailable)?;
-    reachable(view, partition.leader.ok_or(unavailable)?)
-}
-
+/// The broker, if it is in service and the client can reach it.
 fn reachable(view: View<'_>, node: NodeId) -> Found {
     let broker = view.image.broker(node).filter(|broker| !broker.fenced);
     let address = broker.and_then(|broker| view.address(broker));

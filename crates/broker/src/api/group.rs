@@ -11,6 +11,7 @@ pub(super) mod membership;
 pub(super) mod offset_commit;
 pub(super) mod offset_delete;
 pub(super) mod offset_fetch;
+pub(super) mod txn_offset_commit;
 
 use std::collections::HashSet;
 
@@ -24,9 +25,15 @@ use types::{ErrorCode, Uuid};
 
 use super::Ctx;
 use crate::groups::Asked;
+use crate::partition::Ticket;
 
 /// Asks one group.
 fn ask(ctx: &Ctx<'_>, request: &Request) -> Asked {
+    ask_with(ctx, request, Ticket::UNASKED)
+}
+
+/// The ticket is for offsets in a transaction.
+fn ask_with(ctx: &Ctx<'_>, request: &Request, ticket: Ticket) -> Asked {
     let operation = match request {
         Request::OffsetFetch { .. } | Request::Describe(_) | Request::ConsumerDescribe(_) => {
             Operation::Describe
@@ -43,7 +50,7 @@ fn ask(ctx: &Ctx<'_>, request: &Request) -> Asked {
         version: ctx.version(),
         fresh_id: Uuid::from_bytes(rand::random()),
     };
-    ctx.state.groups.ask(&caller, request)
+    ctx.state.groups.ask(&caller, request, ticket)
 }
 
 /// Asks one group, whose answer becomes the response. `finish` takes the answer apart; `None` is a
@@ -53,7 +60,15 @@ fn respond<M: Message>(
     request: &Request,
     finish: impl FnOnce(Answer) -> Option<M> + Send + 'static,
 ) -> Reply {
-    match ask(ctx, request) {
+    respond_to(ctx, ask(ctx, request), finish)
+}
+
+fn respond_to<M: Message>(
+    ctx: &Ctx<'_>,
+    asked: Asked,
+    finish: impl FnOnce(Answer) -> Option<M> + Send + 'static,
+) -> Reply {
+    match asked {
         Asked::Now(answer) => match finish(answer) {
             Some(response) => ctx.respond(&response),
             None => Reply::Close("a group gave another's answer"),

@@ -1,22 +1,64 @@
-//! `InitProducerId`: an id for an idempotent producer (KIP-98).
+//! `InitProducerId` (22): an id for an idempotent producer, or the id and epoch of a transactional one (KIP-98).
 //!
-//! Without a transactional id every request gets a new id, as in Kafka. There are no transactions yet: a
-//! transactional id gets the one refusal that makes every client give up at once instead of trying for a minute.
+//! Without a transactional id every request gets a new id, as in Kafka.
 
 use std::sync::Arc;
 
+use coordinator::transaction::{Answer, Request};
+use metadata::feature::TRANSACTIONS_NEED;
 use net::server::Reply;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use rpc::transport::is_news;
 use security::acl::{Operation, ResourceKind};
 use tracing::warn;
-use types::{ErrorCode, ProducerEpoch, ProducerId};
+use types::{ErrorCode, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
 use super::Ctx;
+use super::transaction::{are_served, may_produce, to_wire};
+
+/// Since which version a producer knows `PRODUCER_FENCED`.
+const FIRST_VERSION_WITH_FENCED: i16 = 4;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: InitProducerIdRequest) -> Reply {
     if let Some(error) = refusal(&request) {
         return ctx.respond(&failed(error));
     }
+    match &request.transactional_id {
+        Some(id) => transactional(ctx, id, &request),
+        None => idempotent(ctx),
+    }
+}
+
+fn transactional(ctx: &Ctx<'_>, id: &str, request: &InitProducerIdRequest) -> Reply {
+    if let Err(code) = may_produce(ctx, id) {
+        if !are_served(ctx) && is_news("transactions", TRANSACTIONS_NEED) {
+            warn!(
+                reason = TRANSACTIONS_NEED,
+                "a transactional producer is refused"
+            );
+        }
+        return ctx.respond(&failed(code));
+    }
+    let current = ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch);
+    let init = Request::Init {
+        timeout_ms: request.transaction_timeout_ms,
+        current: (current != ProducerIdAndEpoch::NONE).then_some(current),
+    };
+    let asked = ctx.state.transactions.ask(id, init);
+    let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
+    ctx.respond_later(async move {
+        match asked.await {
+            Answer::Producer(producer) => granted(producer),
+            Answer::Refused(code) => InitProducerIdResponse {
+                error_code: to_wire(code, knows_fenced),
+                ..failed(code)
+            },
+            _ => failed(ErrorCode::UnknownServerError),
+        }
+    })
+}
+
+fn idempotent(ctx: &Ctx<'_>) -> Reply {
     let image = ctx.image();
     let may_write = ctx
         .guard(&image)
@@ -26,36 +68,32 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: InitProducerIdRequest) -> Reply {
     }
     let state = Arc::clone(ctx.state);
     ctx.respond_later(async move {
-        let broker = (state.node_id(), state.broker_epoch());
-        let timeout = state.config.sockets.request_timeout;
-        match state
-            .producer_ids
-            .next(&state.controllers, broker, timeout)
-            .await
-        {
-            Ok(id) => InitProducerIdResponse {
-                producer_id: id.0,
-                producer_epoch: ProducerEpoch::ZERO.0,
-                ..InitProducerIdResponse::default()
-            },
-            Err(error) => {
+        loop {
+            if let Some(id) = state.producer_ids.take() {
+                return granted(ProducerIdAndEpoch::new(id.0, 0));
+            }
+            if let Err(error) = state.reserve_producer_ids().await {
                 warn!(%error, "no block of producer ids");
-                failed(ErrorCode::CoordinatorLoadInProgress)
+                return failed(ErrorCode::CoordinatorLoadInProgress);
             }
         }
     })
+}
+
+fn granted(producer: ProducerIdAndEpoch) -> InitProducerIdResponse {
+    InitProducerIdResponse {
+        producer_id: producer.id.0,
+        producer_epoch: producer.epoch.0,
+        ..InitProducerIdResponse::default()
+    }
 }
 
 /// Why the request gets no id, if so.
 fn refusal(request: &InitProducerIdRequest) -> Option<ErrorCode> {
     let has_id = request.producer_id != ProducerId::NONE.0;
     let has_epoch = request.producer_epoch != ProducerEpoch::NONE.0;
-    match request.transactional_id.as_deref() {
-        _ if has_id != has_epoch => Some(ErrorCode::InvalidRequest),
-        None => None,
-        Some("") => Some(ErrorCode::InvalidRequest),
-        Some(_) => Some(ErrorCode::TransactionalIdAuthorizationFailed),
-    }
+    let is_invalid = has_id != has_epoch || request.transactional_id.as_deref() == Some("");
+    is_invalid.then_some(ErrorCode::InvalidRequest)
 }
 
 fn failed(error: ErrorCode) -> InitProducerIdResponse {
@@ -110,12 +148,5 @@ mod tests {
             refusal(&request(Some(""), -1, -1)),
             Some(ErrorCode::InvalidRequest)
         );
-    }
-
-    #[test]
-    fn a_transactional_id_is_refused_for_good() {
-        let answer = refusal(&request(Some("t"), -1, -1));
-        let fatal = ErrorCode::TransactionalIdAuthorizationFailed;
-        assert_eq!(answer, Some(fatal));
     }
 }

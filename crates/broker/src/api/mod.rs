@@ -41,6 +41,7 @@ mod scram_users;
 pub(crate) mod testing;
 mod tokens;
 mod topics;
+mod transaction;
 mod unregister_controller;
 mod view;
 
@@ -84,6 +85,8 @@ macro_rules! apis {
 apis! {
     // fn handle(ctx: &Ctx<'_>, request: XRequest) -> Reply
     decoded {
+        AddOffsetsToTxn => transaction::add::offsets,
+        AddPartitionsToTxn => transaction::add::partitions,
         ApiVersions => api_versions::handle,
         AlterConfigs => alter_configs::handle_legacy,
         ConsumerGroupDescribe => group::consumer_group_describe::handle,
@@ -99,8 +102,9 @@ apis! {
         DescribeProducers => describe_producers::handle,
         DescribeQuorum => describe_quorum::handle,
         DescribeTopicPartitions => describe_topic_partitions::handle,
-        DescribeTransactions => absent::describe_transactions,
+        DescribeTransactions => transaction::look::describe,
         DescribeUserScramCredentials => scram_users::describe,
+        EndTxn => transaction::end::handle,
         Fetch => fetch::handle,
         FindCoordinator => find_coordinator::handle,
         GetTelemetrySubscriptions => client_metrics::subscribe,
@@ -113,7 +117,7 @@ apis! {
         DeleteRecords => delete_records::handle,
         ListGroups => group::list_groups::handle,
         ListOffsets => list_offsets::handle,
-        ListTransactions => absent::list_transactions,
+        ListTransactions => transaction::look::list,
         Metadata => metadata::handle,
         OffsetCommit => group::offset_commit::handle,
         OffsetDelete => group::offset_delete::handle,
@@ -126,6 +130,8 @@ apis! {
         ShareGroupDescribe => absent::share_group_describe,
         StreamsGroupDescribe => absent::streams_group_describe,
         SyncGroup => group::membership::sync,
+        TxnOffsetCommit => group::txn_offset_commit::handle,
+        WriteTxnMarkers => transaction::end::write_markers,
     }
     // fn handle(ctx: &Ctx<'_>, body: Bytes) -> Reply, for requests that are handed on as they are
     raw {

@@ -1,9 +1,11 @@
 //! `Produce` (0): appends record batches as the partitions' leader.
 //!
 //! Everything happens in the connection's task. The answer is ready at once, except with `acks=all` when
-//! other in-sync replicas have to write first, and for durable topics, which have to be synced.
+//! other in-sync replicas have to write first, and for durable topics, which have to be synced. The first records of a
+//! transaction wait for its coordinator before they are appended.
 
 mod failure;
+mod tickets;
 mod wait;
 
 use std::sync::Arc;
@@ -13,8 +15,8 @@ use protocol::messages::produce::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
     ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
-use security::acl::Operation;
-use types::{ErrorCode, TimestampMs, TopicId};
+use security::acl::{Operation, ResourceKind};
+use types::{ErrorCode, TimestampMs, TopicId, Uuid};
 
 use super::Ctx;
 use super::hints::Hints;
@@ -22,6 +24,7 @@ use super::lookup::{self, TopicRef};
 use super::view::is_internal;
 use crate::partition::{Appended, Partition};
 use failure::Failure;
+use tickets::Tickets;
 use wait::Unfinished;
 
 /// Since which version topics go by id.
@@ -32,11 +35,22 @@ const FIRST_VERSION_WITH_HINTS: i16 = 10;
 const FIRST_VERSION_WITH_ZSTD: i16 = 7;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
+    let id = request.transactional_id.clone();
+    match id.filter(|id| ctx.may(Operation::Write, ResourceKind::TransactionalId, id)) {
+        Some(id) => tickets::get(ctx, id, request, |ctx, request, tickets| {
+            append(ctx, request, Some(tickets))
+        }),
+        None => append(ctx, request, None),
+    }
+}
+
+/// Without tickets no batch may be part of a transaction.
+fn append(ctx: &Ctx<'_>, request: ProduceRequest, tickets: Option<&Tickets>) -> Reply {
     let image = ctx.image();
     let mut produce = Produce {
         ctx,
         acks: request.acks,
-        has_transactional_id: request.transactional_id.is_some(),
+        tickets,
         now_ms: ctx.state.clock.wall_ms(),
         hints: Hints::new(&ctx.state.images, &image, &ctx.connection.listener),
         unfinished: Vec::new(),
@@ -71,7 +85,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
 struct Produce<'a> {
     ctx: &'a Ctx<'a>,
     acks: i16,
-    has_transactional_id: bool,
+    tickets: Option<&'a Tickets>,
     now_ms: TimestampMs,
     hints: Hints<'a>,
     /// Partitions whose records are not where the producer wants them yet.
@@ -81,13 +95,8 @@ struct Produce<'a> {
 
 impl Produce<'_> {
     fn topic(&mut self, place: usize, topic: TopicProduceData) -> TopicProduceResponse {
-        let by_id = self.ctx.version() >= FIRST_VERSION_BY_ID;
         let name = topic.name.clone();
-        let topic_ref = if by_id {
-            TopicRef::Id(TopicId(topic.topic_id))
-        } else {
-            TopicRef::Name(&name)
-        };
+        let topic_ref = topic_ref(self.ctx.version(), &name, topic.topic_id);
         let permitted = self.ctx.check_topic(Operation::Write, topic_ref);
         let partitions = topic.partition_data.into_iter().enumerate();
         let partition_responses = partitions
@@ -129,11 +138,19 @@ impl Produce<'_> {
         // One piece, as it came: no copy.
         let records = data.records.unwrap_or_default().to_bytes();
         let is_zstd_allowed = self.ctx.version() >= FIRST_VERSION_WITH_ZSTD;
-        let appended = partition.append(&records, self.acks == -1, is_zstd_allowed, self.now_ms);
+        let ticket = self.tickets.map(|it| it.of(&partition)).transpose();
+        let ticket = ticket.map_err(|why| failure::of_unadmitted(why, self.ctx.version()))?;
+        let appended = partition.append(
+            ticket,
+            &records,
+            self.acks == -1,
+            is_zstd_allowed,
+            self.now_ms,
+        );
         partition.traffic().on_produce();
         let failure = match appended {
             Ok(appended) => return Ok((partition, appended)),
-            Err(error) => failure::of(&partition, error, self.has_transactional_id),
+            Err(error) => failure::of(&partition, error),
         };
         match failure.code {
             ErrorCode::NotLeaderOrFollower => {}
@@ -179,6 +196,13 @@ impl Produce<'_> {
             name_leader(&mut self.hints, topic, &mut response, self.ctx.version());
         }
         response
+    }
+}
+
+const fn topic_ref(version: i16, name: &str, id: Uuid) -> TopicRef<'_> {
+    match version {
+        FIRST_VERSION_BY_ID.. => TopicRef::Id(TopicId(id)),
+        _ => TopicRef::Name(name),
     }
 }
 

@@ -1,14 +1,15 @@
 //! Asking a group: to its shard, and what becomes of the answer.
 
-use std::sync::Arc;
-
 use coordinator::host::Refusal;
-use coordinator::{Answer, Caller, Places, Request};
+use coordinator::{Answer, Caller, Request};
+use protocol::records::Marker;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
+use types::ErrorCode;
 
 use super::Groups;
-use super::hosted::{Client, Hosted};
+use super::host::Client;
+use crate::partition::{Appended, Partition, Ticket};
 
 /// A question to a group that is under way, or answered.
 #[derive(Debug)]
@@ -38,10 +39,10 @@ impl Asked {
 }
 
 impl Groups {
-    /// Asks the group that the request names.
-    pub(crate) fn ask(&self, caller: &Caller, request: &Request) -> Asked {
+    /// Asks the group that the request names. The ticket is for offsets in a transaction.
+    pub(crate) fn ask(&self, caller: &Caller, request: &Request, ticket: Ticket) -> Asked {
         let (sender, mut receiver) = oneshot::channel();
-        if let Err(refusal) = self.decide(caller, request, sender) {
+        if let Err(refusal) = self.decide(caller, request, ticket, sender) {
             return Asked::Now(refusal.answer(request));
         }
         let refusal = || Refusal::NotHere.answer(request);
@@ -55,22 +56,44 @@ impl Groups {
         }
     }
 
-    fn decide(&self, caller: &Caller, request: &Request, client: Client) -> Result<(), Refusal> {
+    fn decide(
+        &self,
+        caller: &Caller,
+        request: &Request,
+        ticket: Ticket,
+        client: Client,
+    ) -> Result<(), Refusal> {
         request.check_names()?;
-        let hosted = self.shard_of(request.group_id())?;
-        let decided = hosted.visit(self, |shard, broker, at| {
+        let index = self.places().map(|it| it.partition_of(request.group_id()));
+        let hosted = index.and_then(|index| self.shards.get(index));
+        let decided = self.visit(&*hosted.ok_or(Refusal::NotHere)?, |shard, broker, at| {
+            broker.ticket = ticket;
             shard.ask(broker, at, caller, request, client)
         });
         decided.unwrap_or(Err(Refusal::NotHere))
     }
 
-    /// The shard that the group belongs to, if it is here.
-    fn shard_of(&self, group_id: &str) -> Result<Arc<Hosted>, Refusal> {
-        if self.is_closed() {
-            return Err(Refusal::NotHere);
-        }
-        let places = Places::of(&self.images.newest()).ok_or(Refusal::NotHere)?;
-        self.get(places.partition_of(group_id))
-            .ok_or(Refusal::NotHere)
+    /// Ends a transaction in a partition of `__consumer_offsets`: its offsets count from now on, or never.
+    ///
+    /// # Errors
+    /// The code for the transaction's coordinator.
+    pub(crate) fn append_marker(
+        &self,
+        partition: &Partition,
+        marker: Marker,
+    ) -> Result<Appended, ErrorCode> {
+        let elsewhere = ErrorCode::NotLeaderOrFollower;
+        let hosted = self
+            .shards
+            .get(partition.topic_partition().partition)
+            .ok_or(elsewhere)?;
+        let mut appended = Err(elsewhere);
+        let told = self.visit(&hosted, |shard, _broker, at| {
+            shard.on_marker(marker, || {
+                appended = partition.append_marker(marker, hosted.led_since, at.now.wall_ms);
+                appended.map(|it| it.end_offset)
+            })
+        });
+        told.unwrap_or(Err(elsewhere)).and(appended)
     }
 }

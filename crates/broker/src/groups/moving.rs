@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use coordinator::OFFSETS_TOPIC;
 use coordinator::handover::{KeyAndValue, Moved, batches};
 use coordinator::host::HostedShard;
-use coordinator::{OFFSETS_TOPIC, Places};
 use rpc::groups::{Giver, Move, Records, Refusal, ask};
 use rpc::replication::Token;
 use tokio::task::yield_now;
@@ -17,9 +17,7 @@ use tracing::{info, warn};
 use types::{Offset, PartitionIndex};
 
 use super::Groups;
-use super::hosted::Hosted;
-use super::load::scan;
-use super::write::{WriteFailure, append_encoded};
+use crate::hosting::{Hosted, WriteFailure};
 use crate::inter_broker::address_of;
 use crate::partition::MayNot;
 
@@ -65,7 +63,7 @@ impl Groups {
         loop {
             let mut failure = None;
             let mut lacking_count = 0;
-            for hosted in self.all() {
+            for hosted in self.shards.all() {
                 let Some(former) = hosted.look(self, HostedShard::awaited).flatten() else {
                     continue;
                 };
@@ -101,7 +99,7 @@ impl Groups {
 /// Copies the groups that `former` kept. Returns how many records they had.
 async fn copy(
     groups: &Arc<Groups>,
-    hosted: &Arc<Hosted>,
+    hosted: &Arc<Hosted<Groups>>,
     former: PartitionIndex,
 ) -> Result<usize, NotYet> {
     hosted.may_write().map_err(NotYet::MayNotWrite)?;
@@ -140,7 +138,7 @@ enum Leader {
 
 impl Leader {
     fn of(groups: &Groups, partition: PartitionIndex) -> Option<Self> {
-        let image = groups.images.newest();
+        let image = groups.shards.broker.images.newest();
         let leader = image.topic(OFFSETS_TOPIC)?.partition(partition)?.leader?;
         if leader == groups.config.node_id {
             return Some(Self::Here);
@@ -151,7 +149,7 @@ impl Leader {
     }
 }
 
-impl Hosted {
+impl Hosted<Groups> {
     /// Appends some of the groups that came from `former`. After the last of them the log is loaded anew. Returns where the
     /// batch ends (exclusive).
     fn append_moved(
@@ -161,13 +159,13 @@ impl Hosted {
         batch: Vec<KeyAndValue>,
         is_last: bool,
     ) -> Result<Offset, NotYet> {
-        let appended = self.visit(groups, |shard, broker, at| {
+        let appended = groups.visit(self, |shard, broker, at| {
             if shard.awaited() != Some(former) {
                 return Err(NotYet::Interrupted);
             }
             self.may_write().map_err(NotYet::MayNotWrite)?;
             let batch = batch.into_iter().map(Ok);
-            let appended = append_encoded(&self.partition, self.led_since, batch, at.now.wall_ms)?;
+            let appended = self.append(batch, at.now.wall_ms)?;
             if is_last {
                 shard.load_anew(broker);
             }
@@ -194,6 +192,8 @@ impl Giver for MovedGroups {
         let groups = Arc::clone(&self.groups);
         Box::pin(async move {
             let own = groups
+                .shards
+                .broker
                 .images
                 .newest()
                 .broker(groups.config.node_id)
@@ -208,7 +208,7 @@ impl Giver for MovedGroups {
 
 async fn give(groups: &Arc<Groups>, asked: Move) -> Result<Vec<KeyAndValue>, Refusal> {
     let not_now = |reason: &str| Refusal::NotNow(reason.to_owned());
-    let hosted = groups.get(asked.former);
+    let hosted = groups.shards.get(asked.former);
     let hosted = hosted.filter(|hosted| hosted.partition.key().0 == asked.topic_id);
     let hosted =
         hosted.ok_or_else(|| not_now("the broker does not lead the partition that kept them"))?;
@@ -223,17 +223,19 @@ async fn give(groups: &Arc<Groups>, asked: Move) -> Result<Vec<KeyAndValue>, Ref
             if hosted.look(&groups, HostedShard::may_give) != Some(true) {
                 return Err("the partition that kept them is being loaded".to_owned());
             }
-            let places = Places::of(&groups.images.newest()).ok_or("the topic is gone")?;
+            let places = groups.places().ok_or("the topic is gone")?;
             let mut moved = Moved::new(places, asked.partition);
             let end_offset = hosted.high_watermark();
-            let scanned = scan(&groups, &hosted, end_offset, |key, value| {
-                moved.read(key, value);
-            });
+            let scanned = hosted.scan(
+                end_offset,
+                groups.config.offsets.offsets_load_buffer_size,
+                |entry| moved.read(entry),
+            );
             scanned.map_err(|error| error.to_string())?;
             Ok(moved.into_records())
         }
     };
-    let reading = groups.workers.run(read);
+    let reading = groups.shards.broker.workers.run(read);
     let reading = reading.map_err(|_busy| not_now("the broker has too much to do"))?;
     let records = reading
         .await

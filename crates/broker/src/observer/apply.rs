@@ -40,16 +40,17 @@ impl BrokerState {
             self.remove_topic(*topic_id, &mut touched);
         }
         if delta.features {
-            self.groups.hold_loads();
+            self.groups.shards.hold_loads();
         }
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta);
         let before = Arc::clone(&self.image());
         self.publish(image);
         if delta.features {
-            self.groups.release_loads();
+            self.groups.shards.release_loads();
         }
         self.groups.on_image(delta);
+        self.transactions.on_image(delta);
         self.on_brokers(delta);
         for (topic_id, _) in removed {
             self.remove_topic(*topic_id, &mut touched);
@@ -88,6 +89,11 @@ impl BrokerState {
         }
     }
 
+    fn tell_coordinators(&self, partition: &Arc<Partition>) {
+        self.groups.shards.on_assigned(partition);
+        self.transactions.shards.on_assigned(partition);
+    }
+
     pub(super) fn assign_partition(
         &self,
         image: &MetadataImage,
@@ -113,7 +119,7 @@ impl BrokerState {
         };
         if self.is_on_failed_disk(&partition) {
             if partition.try_stop(Duration::ZERO) {
-                self.groups.on_assigned(&partition);
+                self.tell_coordinators(&partition);
             }
             return;
         }
@@ -133,7 +139,7 @@ impl BrokerState {
         match partition.assign(assignment) {
             Ok(nodes) => {
                 touched.add(local, &nodes, &partition);
-                self.groups.on_assigned(&partition);
+                self.tell_coordinators(&partition);
             }
             Err(error) => {
                 error!(partition = %partition.topic_partition(), %error, "cannot take up the partition");
@@ -326,6 +332,8 @@ impl BrokerState {
                 _ => self.config.producers.producer_id_expiration,
             },
             checks_compressed: layers.broker_value("raudal.check.compressed.records")
+                != Some(Value::Boolean(false)),
+            verifies_transactions: layers.broker_value("transaction.partition.verification.enable")
                 != Some(Value::Boolean(false)),
         };
         let of_broker = self.with_broker_layers(image, of_broker);

@@ -32,6 +32,7 @@ mod settings;
 mod streams;
 pub(crate) mod sync_queue;
 mod tail;
+mod transaction;
 mod waits;
 
 use std::fmt;
@@ -59,6 +60,7 @@ pub(crate) use produce::{AppendFailure, Appended, Commit, MayNot};
 pub(crate) use settings::{OfBroker, TopicSettings};
 pub(crate) use streams::{AckRoute, Connection, LateAcks, Wakeup};
 pub(crate) use tail::TailBudget;
+pub(crate) use transaction::{Question, Ticket};
 pub(crate) use waits::{AckOutcome, DeletionWait, FetchWait, HighWatermarkListener, PendingAcks};
 
 use crate::disk_space::DiskSpace;

@@ -11,11 +11,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::records::{Batch, Invalid, Validated, patched_prefix, validate_for_append};
 use replication::Role;
-use storage::{AppendError, ValidatedBatch};
+use storage::{AppendError, Origin, ValidatedBatch};
 use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::fetch::Denied;
 use super::tail::Kept;
+use super::transaction::Ticket;
 use super::waits::{AckOutcome, AckQueue, AckWait, HighWatermarkListener, PendingAcks};
 use super::{Partition, State, Wakes};
 
@@ -28,7 +29,7 @@ pub(crate) enum AppendFailure {
     Stopped,
     /// `acks=all` needs more replicas in sync than there are.
     TooFewInSync,
-    /// The batch is part of a transaction.
+    /// The batch is part of a transaction, and the request has no transactional id that the client may use.
     Transactional,
     /// The batch is not one that the topic takes.
     Invalid(Invalid),
@@ -66,7 +67,8 @@ pub(crate) enum Commit {
 }
 
 impl Partition {
-    /// Appends a producer's record set. `needs_all` refuses while too few replicas are in sync.
+    /// Appends a producer's record set. `needs_all` refuses while too few replicas are in sync. Only with a ticket may
+    /// the records be part of a transaction.
     ///
     /// The bytes are in the page cache on return; whether they are on the in-sync replicas says
     /// [`Appended::is_committed`], else [`Partition::wait_for_commit`]. What a durable topic makes of
@@ -76,6 +78,7 @@ impl Partition {
     /// See [`AppendFailure`]; nothing was appended.
     pub(crate) fn append(
         &self,
+        ticket: Option<Ticket>,
         records: &Bytes,
         needs_all: bool,
         is_zstd_allowed: bool,
@@ -84,14 +87,12 @@ impl Partition {
         let rules = self.settings.load().rules(is_zstd_allowed, now_ms);
         let validated = validate_for_append(records, &rules)
             .map_err(|invalid| self.refuse(needs_all, AppendFailure::Invalid(invalid)))?;
-        if validated.batch.header.is_transactional() {
+        if ticket.is_none() && validated.batch.header.is_transactional() {
             return Err(self.refuse(needs_all, AppendFailure::Transactional));
         }
-        self.append_batch(
-            &ValidatedBatch::from(validated),
-            needs_all,
-            LeaderEpoch::NONE,
-        )
+        let ticket = ticket.unwrap_or(Ticket::UNASKED);
+        let batch = ValidatedBatch::from(validated).with_origin(Origin::Producer(ticket.admission));
+        self.append_batch(&batch, needs_all, ticket.led_since)
     }
 
     /// The error for a batch that failed validation. A broker that does not lead the partition may have judged by old
@@ -336,10 +337,23 @@ impl Partition {
         batch: Batch,
         led_since: LeaderEpoch,
     ) -> Result<Appended, AppendFailure> {
+        self.append_from(Origin::default(), batch, led_since)
+    }
+
+    pub(super) fn append_from(
+        &self,
+        origin: Origin,
+        batch: Batch,
+        led_since: LeaderEpoch,
+    ) -> Result<Appended, AppendFailure> {
         let validated = Validated {
             batch,
             log_append_time_ms: None,
         };
-        self.append_batch(&ValidatedBatch::from(validated), true, led_since)
+        self.append_batch(
+            &ValidatedBatch::from(validated).with_origin(origin),
+            true,
+            led_since,
+        )
     }
 }

@@ -15,6 +15,7 @@ const DECOMPRESSED_BYTES_MAX: usize = 100 * 1024 * 1024;
 /// A topic's configuration, worked out once per change and shared by its partitions.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicSettings {
+    pub(crate) verifies_transactions: bool,
     pub(crate) config: TopicConfig,
     pub(crate) log: LogConfig,
     pub(super) sync: SyncRule,
@@ -28,6 +29,8 @@ pub(crate) struct OfBroker {
     pub(crate) producer_id_expiration: Duration,
     /// `raudal.check.compressed.records`.
     pub(crate) checks_compressed: bool,
+    /// `transaction.partition.verification.enable`.
+    pub(crate) verifies_transactions: bool,
 }
 
 impl TopicSettings {
@@ -35,6 +38,7 @@ impl TopicSettings {
         Self {
             log: log_config(&config, of_broker.producer_id_expiration),
             sync: SyncRule::new(config.flush_messages, config.flush_ms),
+            verifies_transactions: of_broker.verifies_transactions,
             rules: rules(&config, of_broker.checks_compressed),
             config,
         }

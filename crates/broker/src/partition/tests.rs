@@ -36,6 +36,7 @@ use crate::partition::sync_queue::SyncQueue;
 const OF_BROKER: OfBroker = OfBroker {
     producer_id_expiration: Duration::from_hours(24),
     checks_compressed: true,
+    verifies_transactions: true,
 };
 
 impl Partition {
@@ -167,7 +168,7 @@ impl Oracle {
         let records = batch(bytes);
         let appended = self
             .partition
-            .append(&records, true, true, NOW_MS)
+            .append(None, &records, true, true, NOW_MS)
             .expect("appended");
         self.batches.push((appended.end_offset, records.len()));
         let (pending, outcome) = PendingAcks::new(1);

@@ -27,7 +27,7 @@ fn hang(broker: &TestBroker, id: TopicId) -> mpsc::Sender<()> {
         held.recv().expect_err("dropped");
     });
     let partition = broker.state.partitions.get(id, 0).expect("a replica");
-    thread::spawn(move || partition.append(&batch(&["a"]), false, true, START_MS));
+    thread::spawn(move || partition.append(None, &batch(&["a"]), false, true, START_MS));
     has_begun.recv().expect("hangs");
     release
 }
@@ -35,7 +35,7 @@ fn hang(broker: &TestBroker, id: TopicId) -> mpsc::Sender<()> {
 /// The sync of another partition fails on the same disk.
 fn fail(broker: &TestBroker, id: TopicId) {
     let partition = broker.state.partitions.get(id, 1).expect("a replica");
-    let appended = partition.append(&batch(&["a"]), false, true, START_MS);
+    let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("written");
     broker.disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
     let flushed = partition.log().lock().flush();

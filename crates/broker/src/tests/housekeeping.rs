@@ -134,7 +134,7 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
         .expect("no panic");
     for index in [0, 1] {
         let partition = broker.state.partitions.get(id, index).expect("a replica");
-        let appended = partition.append(&batch(&["b"]), false, true, START_MS);
+        let appended = partition.append(None, &batch(&["b"]), false, true, START_MS);
         let appended = appended.expect("leads");
         assert!(
             appended.is_committed,

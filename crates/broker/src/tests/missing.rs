@@ -244,7 +244,7 @@ async fn a_leader_with_missing_records_serves_until_another_replica_is_in_sync()
         let asked = broker.ask(|| Ok(state)).await;
         assert_eq!(asked.len(), asked_count);
         let partition = broker.state.partitions.get(id, 0).expect("a replica");
-        let appended = partition.append(&batch(&["a"]), false, true, START_MS);
+        let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
         assert_eq!(appended.is_ok(), asked.is_empty());
         if asked_count == 1 {
             assert_eq!(asked[0].incomplete, [NodeId(1)]);
@@ -263,7 +263,7 @@ async fn a_leader_with_missing_records_leads_on_if_the_controller_wants_it() {
     let asked = broker.ask(|| Err(PartitionRefusal::Invalid)).await;
     assert_eq!(asked.len(), 1);
     let partition = broker.state.partitions.get(id, 0).expect("a replica");
-    let appended = partition.append(&batch(&["a"]), false, true, START_MS);
+    let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("appended");
     let mut asked = Vec::new();
     for second in 1..=130 {
@@ -324,7 +324,7 @@ async fn a_new_leader_lacks_nothing_of_what_it_writes_where_its_former_leader_la
     broker
         .apply(vec![change(2, &[1, 2, 3], &[1, 2], Some(1))])
         .await;
-    let appended = partition.append(&batch(&["a"; 10]), false, true, START_MS);
+    let appended = partition.append(None, &batch(&["a"; 10]), false, true, START_MS);
     appended.expect("appended");
     assert_eq!(partition.missing(), []);
 }
@@ -351,6 +351,6 @@ async fn files_that_are_put_back_end_the_alarm_while_the_broker_runs() {
     broker.keep_house(61).await;
     assert_eq!(partition.missing(), []);
     assert!(broker.state.troubled.is_empty());
-    let appended = partition.append(&batch(&["a"]), false, true, START_MS);
+    let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("appended");
 }

@@ -100,6 +100,7 @@ impl TestBroker {
             let (state, stop) = (Arc::clone(&state), stop.clone());
             async move { state.groups.run(stop).await }
         });
+        tokio::spawn(crate::transactions::run(Arc::clone(&state), stop.clone()));
         let broker = Self {
             state,
             clock,

@@ -79,7 +79,7 @@ fn take_offline(broker: &TestBroker, id: TopicId) {
 fn append(broker: &TestBroker, id: TopicId) -> Result<(), AppendFailure> {
     let appended = broker
         .replica(id)
-        .append(&batch(&["a"]), false, true, START_MS);
+        .append(None, &batch(&["a"]), false, true, START_MS);
     appended.map(drop)
 }
 

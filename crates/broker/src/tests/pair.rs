@@ -97,7 +97,9 @@ impl Node {
     }
 
     pub(super) fn produce(&self, records: &Bytes) {
-        let appended = self.partition().append(records, false, true, START_MS);
+        let appended = self
+            .partition()
+            .append(None, records, false, true, START_MS);
         appended.expect("appended");
     }
 

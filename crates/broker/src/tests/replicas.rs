@@ -54,7 +54,7 @@ async fn the_controller_is_told_of_an_eligible_replica_that_came_back_with_too_l
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
     let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
-    let appended = partition.append(&batch(&["a", "b"]), false, true, START_MS);
+    let appended = partition.append(None, &batch(&["a", "b"]), false, true, START_MS);
     appended.expect("appended");
     ack(&broker, 2, 0, 2);
     let change = v1::PartitionChange {

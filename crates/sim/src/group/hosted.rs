@@ -48,6 +48,16 @@ impl host::Host for Broker<'_> {
             .append_batch(self.id, self.key, self.led_since, records)
     }
 
+    fn append_in_transaction(
+        &mut self,
+        _records: &[Record],
+        _producer: types::ProducerIdAndEpoch,
+        _now: Now,
+    ) -> Result<Offset, types::ErrorCode> {
+        // No member of these groups has a transaction.
+        Err(types::ErrorCode::InvalidTxnState)
+    }
+
     fn load(&mut self) {
         self.world.load_groups(self.id, self.key, self.led_since);
     }

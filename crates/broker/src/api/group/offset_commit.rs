@@ -23,12 +23,7 @@ use crate::api::lookup::TopicRef;
 const FIRST_VERSION_BY_ID: i16 = 10;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
-    let mut unknown = Vec::new();
-    // Without the right to the group, that is the answer for all topics.
-    if ctx.may(Operation::Read, ResourceKind::Group, &request.group_id) {
-        unknown = take_denied(ctx, &mut request);
-        unknown.extend(split(&ctx.image(), &mut request, ctx.version()));
-    }
+    let unknown = take_refused(ctx, &mut request, ctx.version() >= FIRST_VERSION_BY_ID);
     if request.topics.is_empty() {
         return ctx.respond(&OffsetCommitResponse {
             topics: unknown,
@@ -45,9 +40,27 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
     )
 }
 
+/// Takes out of the request what the group need not be asked about, and returns the answers to it.
+pub(super) fn take_refused(
+    ctx: &Ctx<'_>,
+    request: &mut OffsetCommitRequest,
+    by_id: bool,
+) -> Vec<OffsetCommitResponseTopic> {
+    // Without the right to the group, that is the answer for all topics.
+    if !ctx.may(Operation::Read, ResourceKind::Group, &request.group_id) {
+        return Vec::new();
+    }
+    let mut refused = take_denied(ctx, request, by_id);
+    refused.extend(split(&ctx.image(), request, by_id));
+    refused
+}
+
 /// Takes out of the request the topics that the client may not read, and returns the answers to them.
-fn take_denied(ctx: &Ctx<'_>, request: &mut OffsetCommitRequest) -> Vec<OffsetCommitResponseTopic> {
-    let by_id = ctx.version() >= FIRST_VERSION_BY_ID;
+fn take_denied(
+    ctx: &Ctx<'_>,
+    request: &mut OffsetCommitRequest,
+    by_id: bool,
+) -> Vec<OffsetCommitResponseTopic> {
     let is_denied = |topic: &mut OffsetCommitRequestTopic| {
         let named = match by_id {
             true => TopicRef::Id(TopicId(topic.topic_id)),
@@ -76,11 +89,10 @@ fn take_denied(ctx: &Ctx<'_>, request: &mut OffsetCommitRequest) -> Vec<OffsetCo
 fn split(
     image: &MetadataImage,
     request: &mut OffsetCommitRequest,
-    version: i16,
+    by_id: bool,
 ) -> Vec<OffsetCommitResponseTopic> {
     let mut unknown = Vec::new();
     for topic in &mut request.topics {
-        let by_id = version >= FIRST_VERSION_BY_ID;
         let known = if by_id {
             image.topic_by_id(TopicId(topic.topic_id))
         } else {
@@ -125,7 +137,7 @@ fn refused(
 
 /// The group's answer, and what it was not asked about. A request may name any number of topics that
 /// do not exist: each is looked up once.
-fn merged(
+pub(super) fn merged(
     mut response: OffsetCommitResponse,
     unknown: Vec<OffsetCommitResponseTopic>,
 ) -> OffsetCommitResponse {

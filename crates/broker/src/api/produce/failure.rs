@@ -8,11 +8,14 @@ use tracing::{debug, error, warn};
 use types::{ErrorCode, Offset};
 
 use crate::partition::{AppendFailure, Partition};
+use crate::transactions::Unadmitted;
 
 /// Since which version an answer may explain itself (KIP-467).
 const FIRST_VERSION_WITH_MESSAGES: i16 = 8;
 /// Since which version clients know what a failed disk is. Older ones look for another leader.
 const FIRST_VERSION_WITH_STORAGE_ERROR: i16 = 4;
+/// Since which version clients know that an abort is enough (KIP-890).
+const FIRST_VERSION_WITH_ABORTABLE: i16 = 11;
 
 const UNKNOWN_OFFSET: Offset = -1;
 
@@ -68,12 +71,26 @@ impl Failure {
     }
 }
 
+/// The code for what the transaction's coordinator said. As in Kafka, one that does not answer counts as too few replicas,
+/// which every producer retries without looking for another leader.
+pub(super) fn of_unadmitted(why: Unadmitted, version: i16) -> Failure {
+    let message = match why {
+        Unadmitted::Unanswered => Some("The transaction's coordinator does not answer."),
+        Unadmitted::NotAdded => Some("The partition was not added to the transaction."),
+        Unadmitted::Refused(_) => None,
+    };
+    let code = why.code(
+        version >= FIRST_VERSION_WITH_ABORTABLE,
+        ErrorCode::NotEnoughReplicas,
+    );
+    Failure {
+        message: message.map(str::to_owned),
+        ..code.into()
+    }
+}
+
 /// The code for what the partition said. Failures of this machine are logged here.
-pub(super) fn of(
-    partition: &Partition,
-    failure: AppendFailure,
-    has_transactional_id: bool,
-) -> Failure {
+pub(super) fn of(partition: &Partition, failure: AppendFailure) -> Failure {
     let name = partition.topic_partition();
     debug!(partition = %name, ?failure, "records refused");
     match failure {
@@ -82,8 +99,6 @@ pub(super) fn of(
         AppendFailure::TooFewInSync => {
             Failure::at(ErrorCode::NotEnoughReplicas, partition.log_start_offset())
         }
-        // The transaction could not be ended: there is no coordinator for transactions.
-        AppendFailure::Transactional if has_transactional_id => ErrorCode::InvalidTxnState.into(),
         AppendFailure::Transactional => ErrorCode::TransactionalIdAuthorizationFailed.into(),
         AppendFailure::Invalid(invalid) => of_invalid(partition, &invalid),
         AppendFailure::Log {

@@ -41,7 +41,7 @@ fn deposed(disk: &FaultDisk) -> Arc<Partition> {
     let partition = Arc::new(on_disk(NODES[0], disk, topic_config()));
     elect(&partition, 0, 0);
     for _ in 0..3 {
-        let appended = partition.append(&batch(10), false, true, NOW_MS);
+        let appended = partition.append(None, &batch(10), false, true, NOW_MS);
         appended.expect("appended");
     }
     partition.log().lock().flush().expect("flushed");
@@ -59,7 +59,7 @@ fn whoever_asks_for_a_partition_that_is_being_cut_does_not_wait_for_the_disk() {
     disk.meanwhile(Op::Sync, move || {
         // On a thread of their own: with the lock held, they would wait for this very sync.
         std::thread::spawn(move || {
-            let appended = asked.append(&batch(10), false, true, NOW_MS);
+            let appended = asked.append(None, &batch(10), false, true, NOW_MS);
             let read = asked.readable_anywhere(LeaderEpoch::NONE).map(drop);
             let opened = open(&asked, 2, 1);
             sender.send((appended, read, opened)).expect("awaited");
@@ -96,7 +96,7 @@ fn a_replica_that_is_elected_while_its_log_is_cut_leads_with_what_is_left() {
     while partition.led_since().is_none() {
         std::thread::yield_now();
     }
-    let appended = partition.append(&batch(10), false, true, NOW_MS);
+    let appended = partition.append(None, &batch(10), false, true, NOW_MS);
     assert_eq!(appended.expect("leads").base_offset, 1);
 }
 

@@ -96,7 +96,7 @@ impl Waiting {
 
 fn append(partition: &Partition) -> Waiting {
     let appended = partition
-        .append(&batch(10), true, true, NOW_MS)
+        .append(None, &batch(10), true, true, NOW_MS)
         .expect("appended");
     let (for_all, all) = PendingAcks::new(1);
     let (for_one, one) = PendingAcks::new(1);

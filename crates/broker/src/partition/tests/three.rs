@@ -79,7 +79,7 @@ impl Cluster {
         match step {
             Step::Produce { node, bytes } => {
                 let records = batch(bytes);
-                drop(self.partitions[node].append(&records, false, true, NOW_MS));
+                drop(self.partitions[node].append(None, &records, false, true, NOW_MS));
             }
             Step::Send {
                 from,

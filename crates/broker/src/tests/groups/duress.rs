@@ -68,7 +68,7 @@ async fn a_broker_that_leaves_sends_groups_away_before_it_gives_up_leading() {
     request.member_id = client.member_id("g").await.into();
     let mut sent = client.connection.send(&request, 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
-    broker.state.groups.close();
+    broker.state.groups.shards.close();
     let answer = timeout(PATIENCE, sent).await.expect("in time");
     assert_code(
         answer.expect("answered").error_code,

@@ -18,7 +18,7 @@ pub(super) struct LoadQueue<S> {
 pub(super) struct Queue<S> {
     pub(super) waiting: VecDeque<Arc<S>>,
     pub(super) under_way: usize,
-    /// None begins, see `Groups::hold_loads`.
+    /// None begins, see `Shards::hold_loads`.
     pub(super) is_held: bool,
 }
 

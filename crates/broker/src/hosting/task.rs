@@ -1,33 +1,25 @@
-//! The one task that meets the deadlines of all groups and clears away what is over.
+//! The one task that meets the deadlines of all shards of a coordinator and clears away what is over.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::Groups;
 use super::alarm::nanos;
+use super::{Coordinator, Shards};
 
 /// Without a deadline the task looks all the same: nothing depends on it, it only bounds a mistake.
 const LOOK_AFTER_MAX: Duration = Duration::from_mins(1);
 
-impl Groups {
-    /// Meets deadlines, and copies groups that belong here and are elsewhere, until `stop`.
-    pub(crate) async fn run(self: &Arc<Self>, stop: CancellationToken) {
-        tokio::select! {
-            () = self.meet_deadlines(stop) => {}
-            () = self.copy_moved() => {}
-        }
-    }
-
-    async fn meet_deadlines(&self, stop: CancellationToken) {
+impl<C: Coordinator> Shards<C> {
+    /// Meets deadlines until `stop`.
+    pub(crate) async fn meet_deadlines(&self, coordinator: &C, stop: CancellationToken) {
         loop {
             self.alarm.sleeps_until.store(u64::MAX, Ordering::SeqCst);
             self.clear();
-            let next = self.on_time();
-            let now = self.clock.monotonic();
+            let next = self.on_time(coordinator);
+            let now = self.broker.clock.monotonic();
             let next = next.map_or(now + LOOK_AFTER_MAX, |next| next.min(now + LOOK_AFTER_MAX));
             self.alarm.sleeps_until.store(nanos(next), Ordering::SeqCst);
             tokio::select! {
@@ -46,21 +38,13 @@ impl Groups {
         self.alarm.ring();
     }
 
-    /// A decision of a test panics.
-    #[cfg(test)]
-    pub(crate) fn panic_in(&self, index: types::PartitionIndex) {
-        let hosted = self.get(index).expect("hosted here");
-        let nothing: Option<()> = hosted.visit(self, |_shard, _broker, _at| panic!("told to"));
-        assert!(nothing.is_none());
-    }
-
     /// Acts on what is due. Returns when to look again.
-    fn on_time(&self) -> Option<Duration> {
-        let now = self.clock.monotonic();
+    fn on_time(&self, coordinator: &C) -> Option<Duration> {
+        let now = self.broker.clock.monotonic();
         let all = self.all();
         for hosted in &all {
             if hosted.due().is_some_and(|due| due <= now) {
-                hosted.on_time(self);
+                coordinator.on_time(hosted);
             }
         }
         let next = all.iter().filter_map(|hosted| hosted.due());
@@ -69,19 +53,14 @@ impl Groups {
 
     /// Drops the shards that other brokers lead now.
     fn clear(&self) {
-        if !self.shards.read().values().any(|hosted| hosted.is_over()) {
+        if !self.by_index.read().values().any(|hosted| hosted.is_over()) {
             return;
         }
-        let mut over = Vec::new();
-        self.shards.write().retain(|_, hosted| {
-            let is_over = hosted.is_over();
-            if is_over {
-                over.push(Arc::clone(hosted));
-            }
-            !is_over
-        });
-        for hosted in over {
-            hosted.end(self);
-        }
+        let over = {
+            let mut shards = self.by_index.write();
+            let over = shards.extract_if(.., |_, hosted| hosted.is_over());
+            over.map(|(_, hosted)| hosted).collect()
+        };
+        self.end(over);
     }
 }

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use coordinator::Record;
 use coordinator::handover::KeyAndValue;
-use protocol::records::{BatchBuilder, BuildError, Compression};
-use types::{LeaderEpoch, Offset, TimestampMs};
+use protocol::records::{Batch, BatchBuilder, BuildError, Compression};
+use types::{Offset, ProducerIdAndEpoch, TimestampMs};
 
-use crate::partition::{AppendFailure, Partition};
+use super::{Coordinator, Hosted};
+use crate::partition::AppendFailure;
 
 /// Larger batches could not be carried to followers, nor be loaded. Shards refuse long before what would
 /// make one; this is the last line.
@@ -15,7 +15,7 @@ const BATCH_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Why a batch could not be written although it might have been a moment ago.
 #[derive(Debug)]
-pub(super) enum WriteFailure {
+pub(crate) enum WriteFailure {
     /// A record cannot be written down.
     Encode(coordinator::RecordError),
     /// The batch cannot be built.
@@ -40,29 +40,34 @@ impl fmt::Display for WriteFailure {
     }
 }
 
-/// Appends the records as one batch, in that epoch. Returns where it ends (exclusive).
-///
-/// The bytes are in the page cache on return; the high watermark says when they cannot be lost.
-pub(super) fn append(
-    partition: &Partition,
-    led_since: LeaderEpoch,
-    records: &[Record],
-    now_ms: TimestampMs,
-) -> Result<Offset, WriteFailure> {
-    let records = records
-        .iter()
-        .map(|record| record.encode().map_err(WriteFailure::Encode));
-    append_encoded(partition, led_since, records, now_ms)
+impl<C: Coordinator> Hosted<C> {
+    /// Appends keys and values as one batch, in the shard's epoch. Returns where it ends (exclusive).
+    ///
+    /// The bytes are in the page cache on return; the high watermark says when they cannot be lost.
+    pub(crate) fn append(
+        &self,
+        records: impl Iterator<Item = Result<KeyAndValue, WriteFailure>>,
+        now_ms: TimestampMs,
+    ) -> Result<Offset, WriteFailure> {
+        let batch = batch_of(records, None, now_ms)?;
+        let appended = self.partition.append_own(batch, self.led_since);
+        Ok(appended.map_err(WriteFailure::Append)?.end_offset)
+    }
 }
 
-/// As [`append`], for keys and values.
-pub(super) fn append_encoded(
-    partition: &Partition,
-    led_since: LeaderEpoch,
+/// One batch of keys and values, in the producer's transaction if there is one.
+pub(crate) fn batch_of(
     records: impl Iterator<Item = Result<KeyAndValue, WriteFailure>>,
+    transaction: Option<ProducerIdAndEpoch>,
     now_ms: TimestampMs,
-) -> Result<Offset, WriteFailure> {
+) -> Result<Batch, WriteFailure> {
     let mut builder = BatchBuilder::new(Compression::None);
+    if let Some(producer) = transaction {
+        // As in Kafka, every such batch has sequence 0.
+        builder
+            .set_producer(producer.id, producer.epoch, 0)
+            .set_transactional(true);
+    }
     for record in records {
         let (key, value) = record?;
         builder
@@ -72,8 +77,5 @@ pub(super) fn append_encoded(
             return Err(WriteFailure::TooLarge);
         }
     }
-    let batch = builder.build().map_err(WriteFailure::Build)?;
-    let appended = partition.append_own(batch, led_since);
-    let appended = appended.map_err(WriteFailure::Append)?;
-    Ok(appended.end_offset)
+    builder.build().map_err(WriteFailure::Build)
 }

@@ -1,4 +1,4 @@
-//! Wakes the task that meets the deadlines of groups.
+//! Wakes the task that meets the deadlines of shards.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,0 +1,158 @@
+//! `TxnOffsetCommit` (28): how far a group has come if a transaction is committed.
+//!
+//! It is an `OffsetCommit` whose batch belongs to the transaction. So the group's partition of `__consumer_offsets` is
+//! admitted to the transaction like that of any record.
+
+use std::sync::Arc;
+
+use coordinator::transaction::Protocol;
+use coordinator::{Answer, Request};
+use net::server::Reply;
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+    OffsetCommitResponse, OffsetCommitResponseTopic,
+};
+use protocol::messages::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use security::acl::{Operation, ResourceKind};
+use types::{ErrorCode, ProducerIdAndEpoch};
+
+use super::offset_commit::{merged, take_refused};
+use super::{ask_with, respond_to};
+use crate::api::Ctx;
+use crate::api::transaction::may_produce;
+use crate::groups::{Asked, OFFSETS_TOPIC, partition_of};
+use crate::partition::{Partition, Ticket};
+use crate::transactions::{Admitting, Unadmitted};
+
+/// Since which version a producer retries `COORDINATOR_LOAD_IN_PROGRESS` (KAFKA-7296).
+const FIRST_VERSION_WITH_LOADING: i16 = 2;
+/// Since which version it knows `TRANSACTION_ABORTABLE`.
+const FIRST_VERSION_WITH_ABORTABLE: i16 = 4;
+/// Since which version the group's coordinator adds its partition to the transaction.
+const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 5;
+/// Since which version topics go by id.
+const FIRST_VERSION_BY_ID: i16 = 6;
+
+pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
+    let id = request.transactional_id.clone();
+    let producer = ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch);
+    let mut commit = as_commit(request);
+    if let Err(code) = may_produce(ctx, &id) {
+        return respond(
+            ctx,
+            &Request::TxnOffsetCommit { producer, commit },
+            Err(code),
+            Vec::new(),
+        );
+    }
+    let refused = take_refused(ctx, &mut commit, ctx.version() >= FIRST_VERSION_BY_ID);
+    let partition = partition_to_write(ctx, &commit);
+    let request = Request::TxnOffsetCommit { producer, commit };
+    let Some(partition) = partition else {
+        return respond(ctx, &request, Ok(Ticket::UNASKED), refused);
+    };
+    if !producer.id.is_known() || !producer.epoch.is_known() {
+        return respond(
+            ctx,
+            &request,
+            Err(ErrorCode::InvalidProducerIdMapping),
+            refused,
+        );
+    }
+    let protocol = match ctx.version() {
+        FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
+        _ => Protocol::First,
+    };
+    let mut admitting = Admitting::new(id, producer, protocol);
+    if let Some(ticket) = admitting.include(partition) {
+        return respond(ctx, &request, Ok(ticket), refused);
+    }
+    let state = Arc::clone(ctx.state);
+    ctx.defer(
+        async move { admitting.ask(&state).await.pop() },
+        move |ctx, verdict| {
+            let knows_abortable = ctx.version() >= FIRST_VERSION_WITH_ABORTABLE;
+            let ticket = verdict.unwrap_or(Err(Unadmitted::Unanswered));
+            let ticket = ticket
+                .map_err(|why| why.code(knows_abortable, ErrorCode::CoordinatorLoadInProgress));
+            respond(ctx, &request, ticket, refused)
+        },
+    )
+}
+
+/// The group's partition, if anything may be written to it on this broker.
+fn partition_to_write(ctx: &Ctx<'_>, commit: &OffsetCommitRequest) -> Option<Arc<Partition>> {
+    let image = ctx.image();
+    let may_read = ctx
+        .guard(&image)
+        .may(Operation::Read, ResourceKind::Group, &commit.group_id);
+    let (index, _) =
+        partition_of(&image, &commit.group_id).filter(|_| may_read && !commit.topics.is_empty())?;
+    ctx.state.partitions.get_by_name(OFFSETS_TOPIC, index)
+}
+
+fn respond(
+    ctx: &Ctx<'_>,
+    request: &Request,
+    ticket: Result<Ticket, ErrorCode>,
+    refused: Vec<OffsetCommitResponseTopic>,
+) -> Reply {
+    let asked = match ticket {
+        Ok(ticket) => ask_with(ctx, request, ticket),
+        Err(code) => Asked::Now(request.refused(code)),
+    };
+    let version = ctx.version();
+    respond_to(ctx, asked, move |answer| match answer {
+        Answer::OffsetCommit(response) => Some(as_response(merged(response, refused), version)),
+        _ => None,
+    })
+}
+
+fn as_commit(request: TxnOffsetCommitRequest) -> OffsetCommitRequest {
+    let topic = |topic: TxnOffsetCommitRequestTopic| OffsetCommitRequestTopic {
+        name: topic.name,
+        topic_id: topic.topic_id,
+        partitions: (topic.partitions.into_iter())
+            .map(|it| OffsetCommitRequestPartition {
+                partition_index: it.partition_index,
+                committed_offset: it.committed_offset,
+                committed_leader_epoch: it.committed_leader_epoch,
+                committed_metadata: it.committed_metadata,
+            })
+            .collect(),
+    };
+    OffsetCommitRequest {
+        group_id: request.group_id,
+        generation_id_or_member_epoch: request.generation_id_or_member_epoch,
+        member_id: request.member_id,
+        group_instance_id: request.group_instance_id,
+        topics: request.topics.into_iter().map(topic).collect(),
+        ..OffsetCommitRequest::default()
+    }
+}
+
+fn as_response(response: OffsetCommitResponse, version: i16) -> TxnOffsetCommitResponse {
+    let code = |code: i16| match code == ErrorCode::CoordinatorLoadInProgress.to_wire() {
+        true if version < FIRST_VERSION_WITH_LOADING => {
+            ErrorCode::CoordinatorNotAvailable.to_wire()
+        }
+        _ => code,
+    };
+    let topic = |topic: OffsetCommitResponseTopic| TxnOffsetCommitResponseTopic {
+        name: topic.name,
+        topic_id: topic.topic_id,
+        partitions: (topic.partitions.iter())
+            .map(|it| TxnOffsetCommitResponsePartition {
+                partition_index: it.partition_index,
+                error_code: code(it.error_code),
+            })
+            .collect(),
+    };
+    TxnOffsetCommitResponse {
+        topics: response.topics.into_iter().map(topic).collect(),
+        ..TxnOffsetCommitResponse::default()
+    }
+}

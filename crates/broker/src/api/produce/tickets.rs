@@ -1,0 +1,116 @@
+//! The first records of a transaction in a partition need the word of its coordinator.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use coordinator::transaction::Protocol;
+use net::server::Reply;
+use protocol::Str;
+use protocol::messages::produce::ProduceRequest;
+use protocol::records::BatchHeader;
+use replication::PartitionKey;
+use security::acl::Operation;
+use types::ProducerIdAndEpoch;
+
+use crate::api::transaction::are_served;
+use crate::api::view::is_internal;
+use crate::api::{Ctx, lookup};
+use crate::partition::{Partition, Ticket};
+use crate::transactions::{Admitting, Unadmitted};
+
+/// Since which version the leader adds its partitions to the transaction.
+const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 12;
+
+/// What is known of the partitions of a request in which its transaction is not open yet.
+#[derive(Debug, Default)]
+pub(super) struct Tickets(HashMap<PartitionKey, Result<Ticket, Unadmitted>>);
+
+impl Tickets {
+    pub(super) fn of(&self, partition: &Partition) -> Result<Ticket, Unadmitted> {
+        self.0
+            .get(&partition.key())
+            .copied()
+            .unwrap_or(Ok(Ticket::UNASKED))
+    }
+}
+
+/// Calls `append` with the tickets for the request: at once if its transaction is open in all its partitions, as for most
+/// requests of a large one, else when the coordinator has answered.
+pub(super) fn get(
+    ctx: &Ctx<'_>,
+    id: Str,
+    request: ProduceRequest,
+    append: fn(&Ctx<'_>, ProduceRequest, &Tickets) -> Reply,
+) -> Reply {
+    let batches = transactional_batches(ctx, &request);
+    let producer_of = |(_, header): &(_, BatchHeader)| {
+        ProducerIdAndEpoch::new(header.producer_id.0, header.producer_epoch.0)
+    };
+    // A request has one producer. If it has several, the log refuses what they want to begin.
+    let producer = batches.first().map(producer_of);
+    let Some(producer) =
+        producer.filter(|first| batches.iter().all(|it| producer_of(it) == *first))
+    else {
+        return append(ctx, request, &Tickets::default());
+    };
+    let protocol = match ctx.version() {
+        FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
+        _ => Protocol::First,
+    };
+    let mut admitting = Admitting::new(id, producer, protocol);
+    let (mut tickets, mut sequences) = (Tickets::default(), Vec::new());
+    for (partition, header) in batches {
+        let key = partition.key();
+        match admitting.include(partition) {
+            Some(Ticket::UNASKED) => {}
+            Some(ticket) => tickets.0.extend([(key, Ok(ticket))]),
+            None => sequences.push(header.base_sequence),
+        }
+    }
+    if sequences.is_empty() {
+        return append(ctx, request, &tickets);
+    }
+    let state = Arc::clone(ctx.state);
+    let asked = async move {
+        let verdicts = admitting.ask(&state).await;
+        for ((partition, verdict), sequence) in admitting.partitions().zip(verdicts).zip(sequences)
+        {
+            if verdict.is_err_and(Unadmitted::is_retried) {
+                partition.on_unverified(producer, sequence);
+            }
+            tickets.0.insert(partition.key(), verdict);
+        }
+        tickets
+    };
+    ctx.defer(asked, move |ctx, tickets| append(ctx, request, &tickets))
+}
+
+/// Those that the client may write here. What is wrong with the others is found when they are appended.
+fn transactional_batches(
+    ctx: &Ctx<'_>,
+    request: &ProduceRequest,
+) -> Vec<(Arc<Partition>, BatchHeader)> {
+    let mut batches = Vec::new();
+    if !are_served(ctx) {
+        return batches;
+    }
+    let image = ctx.image();
+    for topic in &request.topic_data {
+        let topic_ref = super::topic_ref(ctx.version(), &topic.name, topic.topic_id);
+        if ctx.check_topic(Operation::Write, topic_ref).is_err() {
+            continue;
+        }
+        for data in &topic.partition_data {
+            if let Some(records) = &data.records
+                && let Ok(header) = BatchHeader::parse(&records.to_bytes())
+                && header.is_transactional()
+                && header.has_producer()
+                && let Ok(partition) = lookup::find(ctx.state, &image, topic_ref, data.index)
+                && !is_internal(&partition.topic_partition().topic)
+            {
+                batches.push((partition, header));
+            }
+        }
+    }
+    batches
+}

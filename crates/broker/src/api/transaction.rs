@@ -1,0 +1,44 @@
+//! Requests about transactions: handed to the coordinator on this broker, and its answer handed back.
+//!
+//! What the APIs share is here. The decisions are made in [`coordinator::transaction`].
+
+pub(super) mod add;
+pub(super) mod end;
+pub(super) mod look;
+
+use metadata::feature::RaudalVersion;
+use security::acl::{Operation, ResourceKind};
+use types::ErrorCode;
+
+use super::Ctx;
+
+/// Partitions in one request. Each takes four bytes there, and some fifty until it is answered.
+const PARTITIONS_MAX: usize = 1_000_000;
+
+/// Transactional ids in one request. A name of a few bytes becomes an answer of a few hundred.
+const IDS_MAX: usize = 100_000;
+
+/// Whether the cluster has transactions: every broker serves them, and the operator has said so.
+pub(super) fn are_served(ctx: &Ctx<'_>) -> bool {
+    RaudalVersion::of(&ctx.image()).has_transactions()
+}
+
+/// Whether the client may be the producer of that transactional id.
+///
+/// # Errors
+/// The code to answer. It is also that of a cluster without transactions, because it is the one refusal that makes every
+/// client give up at once instead of trying for a minute.
+pub(super) fn may_produce(ctx: &Ctx<'_>, id: &str) -> Result<(), ErrorCode> {
+    match ctx.may(Operation::Write, ResourceKind::TransactionalId, id) && are_served(ctx) {
+        true => Ok(()),
+        false => Err(ErrorCode::TransactionalIdAuthorizationFailed),
+    }
+}
+
+/// The code on the wire, for a client that knows `PRODUCER_FENCED` or not (KIP-588).
+pub(super) const fn to_wire(code: ErrorCode, knows_fenced: bool) -> i16 {
+    match code {
+        ErrorCode::ProducerFenced if !knows_fenced => ErrorCode::InvalidProducerEpoch.to_wire(),
+        code => code.to_wire(),
+    }
+}

@@ -1,0 +1,77 @@
+//! `EndTxn` (26): a producer commits or aborts. `WriteTxnMarkers` (27): an operator aborts a transaction that hangs.
+
+use coordinator::transaction::{Answer, Protocol, Request};
+use net::server::Reply;
+use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
+use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
+use protocol::records::Outcome;
+use security::acl::{CLUSTER, Operation, ResourceKind};
+use tracing::info;
+use types::{ErrorCode, ProducerIdAndEpoch};
+
+use super::{PARTITIONS_MAX, are_served, may_produce, to_wire};
+use crate::api::Ctx;
+use crate::transactions::{markers_response, write_requested};
+
+/// Since which version a producer knows `PRODUCER_FENCED`.
+const FIRST_VERSION_WITH_FENCED: i16 = 2;
+/// Since which version each transaction has an epoch of its own.
+const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 5;
+
+pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
+    let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
+    let response = move |answer| {
+        let (code, producer) = match answer {
+            Answer::Producer(producer) => (ErrorCode::None, producer),
+            Answer::Refused(code) => (code, ProducerIdAndEpoch::NONE),
+            _ => (ErrorCode::UnknownServerError, ProducerIdAndEpoch::NONE),
+        };
+        EndTxnResponse {
+            error_code: to_wire(code, knows_fenced),
+            producer_id: producer.id.0,
+            producer_epoch: producer.epoch.0,
+            ..EndTxnResponse::default()
+        }
+    };
+    if let Err(code) = may_produce(ctx, &request.transactional_id) {
+        return ctx.respond(&response(Answer::Refused(code)));
+    }
+    let end = Request::End {
+        producer: ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch),
+        outcome: match request.committed {
+            true => Outcome::Commit,
+            false => Outcome::Abort,
+        },
+        protocol: match ctx.version() {
+            FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
+            _ => Protocol::First,
+        },
+    };
+    let asked = ctx.state.transactions.ask(&request.transactional_id, end);
+    ctx.respond_later(async move { response(asked.await) })
+}
+
+pub(crate) fn write_markers(ctx: &Ctx<'_>, request: WriteTxnMarkersRequest) -> Reply {
+    let topics = request.markers.iter().flat_map(|it| &it.topics);
+    let count: usize = topics.map(|topic| topic.partition_indexes.len()).sum();
+    if count > PARTITIONS_MAX {
+        return Reply::Close("too many partitions in one request");
+    }
+    let may_alter = ctx
+        .guard(&ctx.image())
+        .may(Operation::Alter, ResourceKind::Cluster, CLUSTER);
+    let refusal = match may_alter || ctx.may_with_cluster(Operation::ClusterAction) {
+        false => ErrorCode::ClusterAuthorizationFailed,
+        true if !are_served(ctx) => ErrorCode::UnsupportedVersion,
+        true => {
+            let principal = ctx.principal().as_str();
+            info!(
+                ?principal,
+                partition_count = count,
+                "a client writes markers in a coordinator's place"
+            );
+            return ctx.respond_later(write_requested(ctx.state, request));
+        }
+    };
+    ctx.respond(&markers_response(&request, std::iter::repeat(refusal)))
+}

@@ -1,0 +1,122 @@
+//! `DescribeTransactions` (65) and `ListTransactions` (66): what the coordinators on this broker know.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use coordinator::by_topic;
+use coordinator::transaction::{Answer, Filter, Request};
+use futures_util::future::{Either, join_all, ready};
+use net::server::Reply;
+use protocol::Str;
+use protocol::messages::describe_transactions::{
+    self, DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData,
+};
+use protocol::messages::list_transactions::{
+    self, ListTransactionsRequest, ListTransactionsResponse,
+};
+use security::acl::{Guard, Operation, ResourceKind};
+use types::ErrorCode;
+
+use super::{IDS_MAX, are_served};
+use crate::access::Asker;
+use crate::api::Ctx;
+
+pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> Reply {
+    let ids = request.transactional_ids;
+    if ids.len() > IDS_MAX {
+        return Reply::Close("too many transactional ids in one request");
+    }
+    let mut named = HashSet::new();
+    let asked = join_all(ids.iter().map(|id| {
+        let refusal = match id {
+            _ if !ctx.may(Operation::Describe, ResourceKind::TransactionalId, id) => {
+                ErrorCode::TransactionalIdAuthorizationFailed
+            }
+            // The answer may be a million times as large as the name.
+            _ if id.is_empty() || !named.insert(id) => ErrorCode::InvalidRequest,
+            _ if !are_served(ctx) => ErrorCode::TransactionalIdNotFound,
+            _ => return Either::Left(ctx.state.transactions.ask(id, Request::Describe)),
+        };
+        Either::Right(ready(Answer::Refused(refusal)))
+    }));
+    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    ctx.respond_later(async move {
+        let answers = asked.await;
+        let image = state.image();
+        let guard = asker.guard(&state, &image);
+        let states = ids
+            .into_iter()
+            .zip(answers)
+            .map(|(id, answer)| described(id, answer, guard));
+        DescribeTransactionsResponse {
+            transaction_states: states.collect(),
+            ..DescribeTransactionsResponse::default()
+        }
+    })
+}
+
+fn described(
+    transactional_id: Str,
+    answer: Answer,
+    guard: Guard<'_>,
+) -> describe_transactions::TransactionState {
+    let mut state = describe_transactions::TransactionState {
+        transactional_id,
+        ..describe_transactions::TransactionState::default()
+    };
+    match answer {
+        Answer::Described(transaction) => {
+            let topics = by_topic(&transaction.partitions).into_iter();
+            let topics = topics
+                .filter(|(name, _)| guard.may(Operation::Describe, ResourceKind::Topic, name));
+            state.topics = topics
+                .map(|(topic, partitions)| TopicData { topic, partitions })
+                .collect();
+            state.transaction_state = Str::from_static(transaction.phase.name());
+            state.transaction_timeout_ms = transaction.timeout_ms;
+            state.transaction_start_time_ms = transaction.started_ms;
+            state.producer_id = transaction.producer.id.0;
+            state.producer_epoch = transaction.producer.epoch.0;
+        }
+        Answer::Refused(code) => state.error_code = code.to_wire(),
+        _ => state.error_code = ErrorCode::UnknownServerError.to_wire(),
+    }
+    state
+}
+
+pub(crate) fn list(ctx: &Ctx<'_>, request: ListTransactionsRequest) -> Reply {
+    let mut response = ListTransactionsResponse::default();
+    match listed(ctx, &request) {
+        Ok(states) => {
+            response.transaction_states = states;
+            response.unknown_state_filters = request.state_filters;
+            response
+                .unknown_state_filters
+                .retain(|name| !Filter::knows_state(name));
+        }
+        Err(code) => response.error_code = code.to_wire(),
+    }
+    ctx.respond(&response)
+}
+
+fn listed(
+    ctx: &Ctx<'_>,
+    request: &ListTransactionsRequest,
+) -> Result<Vec<list_transactions::TransactionState>, ErrorCode> {
+    let filter = Filter::new(request, ctx.state.clock.wall_ms())?;
+    let image = ctx.image();
+    let guard = ctx.guard(&image);
+    let mut states = Vec::new();
+    ctx.state.transactions.for_each(|id, transaction| {
+        if guard.may(Operation::Describe, ResourceKind::TransactionalId, id)
+            && filter.passes(id, transaction)
+        {
+            states.push(list_transactions::TransactionState {
+                transactional_id: id.into(),
+                producer_id: transaction.producer.id.0,
+                transaction_state: Str::from_static(transaction.phase.name()),
+            });
+        }
+    })?;
+    Ok(states)
+}

@@ -1,0 +1,129 @@
+//! Transactions at the leader: who has to be admitted by the coordinator first, and markers.
+//!
+//! ```text
+//!  first records ─► Question: where the log ends now ─► coordinator says yes ─► Ticket ─► append
+//! ```
+//!
+//! The log refuses the ticket if a marker has ended the transaction meanwhile: records behind it would begin one that no
+//! coordinator knows of, and hold the last stable offset back for ever (KIP-890).
+
+use protocol::records::{Batch, Marker};
+use storage::{Admission, AppendError, Origin, Standing};
+use types::{ErrorCode, LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
+
+use super::Partition;
+use super::produce::{AppendFailure, Appended};
+
+/// The partition as it was before the coordinator was asked about it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Question {
+    led_since: LeaderEpoch,
+    log_end_offset: Offset,
+    /// Of the producer's last marker here. An older coordinator may think that this transaction is still open.
+    pub(crate) coordinator_epoch: LeaderEpoch,
+}
+
+impl Question {
+    /// The coordinator has said that the partition is in the producer's transaction.
+    pub(crate) const fn confirmed(self, bumps_epoch: bool) -> Ticket {
+        let asked_at = self.log_end_offset;
+        Ticket {
+            admission: Admission::Verified {
+                asked_at,
+                bumps_epoch,
+            },
+            led_since: self.led_since,
+        }
+    }
+}
+
+/// Why a batch may begin a transaction in a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Ticket {
+    pub(super) admission: Admission,
+    /// It holds only while this broker has led since then. `NONE`: whenever.
+    pub(super) led_since: LeaderEpoch,
+}
+
+impl Ticket {
+    /// Good for a transaction that is open in the partition already.
+    pub(crate) const UNASKED: Self = Self {
+        admission: Admission::Unasked,
+        led_since: LeaderEpoch::NONE,
+    };
+    /// `transaction.partition.verification.enable` is off.
+    pub(crate) const UNCHECKED: Self = Self {
+        admission: Admission::Unchecked,
+        led_since: LeaderEpoch::NONE,
+    };
+}
+
+impl Partition {
+    /// What to ask the producer's coordinator before its batch is appended. `None` if the append can decide alone: the
+    /// transaction is open here, the producer is fenced, or this broker does not lead.
+    pub(crate) fn question(&self, producer: ProducerIdAndEpoch) -> Option<Question> {
+        let state = self.state.lock();
+        let leading = state.replica.leading()?;
+        let log = self.log.lock();
+        let Standing::Outside { coordinator_epoch } = log.standing(producer) else {
+            return None;
+        };
+        Some(Question {
+            led_since: leading.since(),
+            log_end_offset: log.log_end_offset(),
+            coordinator_epoch: LeaderEpoch(coordinator_epoch),
+        })
+    }
+
+    /// The coordinator could not be asked about the batch with that first sequence: later ones must not overtake its retry.
+    pub(crate) fn on_unverified(&self, producer: ProducerIdAndEpoch, base_sequence: i32) {
+        let state = self.state.lock();
+        // A follower's log may be locked for as long as it is being cut.
+        if state.replica.leading().is_some() {
+            self.log.lock().on_unverified(producer, base_sequence);
+        }
+    }
+
+    /// As [`Partition::append_own`], for offsets in a transaction.
+    pub(crate) fn append_offsets(
+        &self,
+        batch: Batch,
+        led_since: LeaderEpoch,
+        ticket: Ticket,
+    ) -> Result<Appended, AppendFailure> {
+        if ticket.led_since.is_known() && ticket.led_since != led_since {
+            return Err(AppendFailure::NotLeader);
+        }
+        self.append_from(Origin::Groups(ticket.admission), batch, led_since)
+    }
+
+    /// As [`Partition::append_own`], for the marker that ends a transaction. `led_since` may be `NONE`.
+    ///
+    /// # Errors
+    /// The code for the coordinator; nothing was appended.
+    pub(crate) fn append_marker(
+        &self,
+        marker: Marker,
+        led_since: LeaderEpoch,
+        now_ms: TimestampMs,
+    ) -> Result<Appended, ErrorCode> {
+        let batch = marker
+            .to_batch(now_ms)
+            .map_err(|_never| ErrorCode::UnknownServerError)?;
+        let origin = Origin::Marker {
+            bumps_epoch: marker.bumps_epoch,
+        };
+        self.append_from(origin, batch, led_since)
+            .map_err(|failure| match failure {
+                AppendFailure::TooFewInSync => ErrorCode::NotEnoughReplicas,
+                AppendFailure::Log { error, .. } => match error {
+                    AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+                    AppendError::CoordinatorFenced { .. } => {
+                        ErrorCode::TransactionCoordinatorFenced
+                    }
+                    _ => ErrorCode::KafkaStorageError,
+                },
+                _ => ErrorCode::NotLeaderOrFollower,
+            })
+    }
+}

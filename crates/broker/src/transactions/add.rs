@@ -1,0 +1,145 @@
+//! Adds partitions to a transaction at its coordinator, or looks whether they are in it: `AddPartitionsToTxn`, whether a
+//! producer has sent it, another broker, or a leader on this one.
+
+use std::sync::Arc;
+
+use coordinator::transaction::{Answer, Protocol, Request};
+use futures_util::future::join_all;
+use protocol::Str;
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
+    AddPartitionsToTxnResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
+};
+use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
+
+use crate::state::BrokerState;
+
+/// What is asked about one transaction.
+#[derive(Clone, Debug)]
+pub(crate) struct Addition {
+    pub(crate) id: Str,
+    pub(crate) producer: ProducerIdAndEpoch,
+    pub(crate) topics: Vec<AddPartitionsToTxnTopic>,
+    /// By which rules the partitions are added. `None`: they are only looked for.
+    pub(crate) protocol: Option<Protocol>,
+}
+
+impl Addition {
+    /// Asks the coordinator on this broker before this returns. If a topic is refused by `check`, or a partition does not
+    /// exist, nothing is attempted.
+    pub(crate) fn ask(
+        self,
+        state: &BrokerState,
+        check: &dyn Fn(&str) -> Result<(), ErrorCode>,
+    ) -> impl Future<Output = Vec<AddPartitionsToTxnTopicResult>> + Send + use<> {
+        let asked = self.partitions(state, check).map(|partitions| {
+            let producer = self.producer;
+            let request = match self.protocol {
+                Some(protocol) => Request::Add {
+                    producer,
+                    partitions,
+                    protocol,
+                },
+                None => Request::Verify {
+                    producer,
+                    partitions,
+                },
+            };
+            state.transactions.ask(&self.id, request)
+        });
+        async move {
+            let answer = match asked {
+                Ok(asked) => asked.await,
+                Err(codes) => return self.results(codes.into_iter()),
+            };
+            match answer {
+                Answer::Verified(belongs) => {
+                    self.results(belongs.into_iter().map(|belongs| match belongs {
+                        true => ErrorCode::None,
+                        false => ErrorCode::TransactionAbortable,
+                    }))
+                }
+                Answer::Refused(code) => self.refused(code),
+                _ => self.refused(ErrorCode::None),
+            }
+        }
+    }
+
+    /// The same code for all partitions.
+    pub(crate) fn refused(&self, code: ErrorCode) -> Vec<AddPartitionsToTxnTopicResult> {
+        self.results(std::iter::repeat(code))
+    }
+
+    /// # Errors
+    /// A code for each partition.
+    fn partitions(
+        &self,
+        state: &BrokerState,
+        check: impl Fn(&str) -> Result<(), ErrorCode>,
+    ) -> Result<Vec<TopicPartition>, Vec<ErrorCode>> {
+        let image = state.image();
+        let unknown = ErrorCode::UnknownTopicOrPartition;
+        let mut found = Vec::new();
+        for topic in &self.topics {
+            let known = check(&topic.name).and_then(|()| image.topic(&topic.name).ok_or(unknown));
+            found.extend(topic.partitions.iter().map(|index| {
+                let known = known?;
+                known.partition(*index).ok_or(unknown)?;
+                Ok(TopicPartition::new(Arc::clone(known.name()), *index))
+            }));
+        }
+        if found.iter().all(Result::is_ok) {
+            return Ok(found.into_iter().flatten().collect());
+        }
+        let code = |it: Result<_, _>| it.err().unwrap_or(ErrorCode::OperationNotAttempted);
+        Err(found.into_iter().map(code).collect())
+    }
+
+    fn results(
+        &self,
+        mut codes: impl Iterator<Item = ErrorCode>,
+    ) -> Vec<AddPartitionsToTxnTopicResult> {
+        let result = |topic: &AddPartitionsToTxnTopic| AddPartitionsToTxnTopicResult {
+            name: topic.name.clone(),
+            results_by_partition: (topic.partitions.iter().zip(&mut codes))
+                .map(|(index, code)| AddPartitionsToTxnPartitionResult {
+                    partition_index: *index,
+                    partition_error_code: code.to_wire(),
+                })
+                .collect(),
+        };
+        self.topics.iter().map(result).collect()
+    }
+}
+
+/// Versions 4 and 5, which brokers send: many transactions at once, and of the second protocol unless they only verify.
+pub(crate) fn add_batched(
+    state: &BrokerState,
+    request: AddPartitionsToTxnRequest,
+) -> impl Future<Output = AddPartitionsToTxnResponse> + Send + use<> {
+    let asked = request.transactions.into_iter().map(|transaction| {
+        let transactional_id = transaction.transactional_id;
+        let addition = Addition {
+            id: transactional_id.clone(),
+            producer: ProducerIdAndEpoch::new(transaction.producer_id, transaction.producer_epoch),
+            topics: transaction.topics,
+            protocol: (!transaction.verify_only).then_some(Protocol::Second),
+        };
+        // The broker that asks has checked what its client may write.
+        let asked = addition.ask(state, &|_topic| Ok(()));
+        async move {
+            let topic_results = asked.await;
+            AddPartitionsToTxnResult {
+                transactional_id,
+                topic_results,
+            }
+        }
+    });
+    let all = join_all(asked);
+    async move {
+        AddPartitionsToTxnResponse {
+            results_by_transaction: all.await,
+            ..AddPartitionsToTxnResponse::default()
+        }
+    }
+}
