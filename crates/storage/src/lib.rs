@@ -20,7 +20,7 @@
 //! - Durable data is never truncated. Damage below the recovery point is an error with file, position and offset; above
 //!   it, an incomplete end of the log is truncated and reported.
 //! - Indexes, producer snapshots and the leader-epoch file are caches: if they are lost or wrong, they are rebuilt from
-//!   the log.
+//!   the log. So is the index of aborted transactions, which is never used where it might lack an entry.
 //! - A read returns complete batches with correct checksums, or an error.
 //!
 //! # What this crate does not know
@@ -55,3 +55,4 @@ pub use log::{
     take_stock,
 };
 pub use producers::{AbortedTransaction, Admission, Origin, ProducerDescription, Standing};
+pub use segment::aborts::decode_aborts;

@@ -8,10 +8,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use protocol::records::split_batches;
 use storage::disk::RealDisk;
 use storage::{
-    AppendError, Log, LogConfig, LogDeps, OpenOptions, RecoveryReport, Shutdown, ValidatedBatch,
+    AppendError, Log, LogConfig, LogDeps, OpenOptions, ReadError, RecoveryReport, Shutdown,
+    ValidatedBatch,
 };
 use types::{LeaderEpoch, ManualClock, Offset, ProducerId, TopicPartition};
 
@@ -23,8 +25,8 @@ fn files(dir: &Path) -> BTreeMap<String, Vec<u8>> {
         let name = entry.file_name().into_string().unwrap();
         (name, std::fs::read(entry.path()).unwrap())
     };
-    // A file of Raudal's that Kafka ignores.
-    let is_kafkas = |(name, _): &(String, Vec<u8>)| name != "known-segments";
+    // Files of Raudal's that Kafka ignores.
+    let is_kafkas = |(name, _): &(String, Vec<u8>)| !name.starts_with("known-");
     entries.map(read).filter(is_kafkas).collect()
 }
 
@@ -103,8 +105,9 @@ fn a_folder_that_kafka_closed_opens_without_a_scan() {
 fn indexes_snapshots_and_epochs_made_from_the_log_files_are_those_that_kafka_made() {
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("golden-0");
-    let is_given = |name: &str| name.ends_with(".log") || name.ends_with(".txnindex");
-    copy(&dir, |name| is_given(name) || name == "partition.metadata");
+    copy(&dir, |name| {
+        name.ends_with(".log") || name == "partition.metadata"
+    });
     let (mut log, report) = open(&dir, 0, Shutdown::Unclean);
     assert_eq!(report.scanned_bytes, 635 + 567);
     assert_eq!(report.rebuilt_indexes, 2);
@@ -113,4 +116,25 @@ fn indexes_snapshots_and_epochs_made_from_the_log_files_are_those_that_kafka_mad
     // Written at the roll; recovery does not need it.
     expected.remove("00000000000000000025.snapshot");
     assert_eq!(files(&dir), expected);
+}
+
+#[test]
+fn the_aborted_transaction_is_found_with_kafkas_index_and_without_it() {
+    let golden = files(Path::new(GOLDEN));
+    let (expected, _) = storage::decode_aborts(&golden["00000000000000000025.txnindex"]);
+    assert_eq!(expected.len(), 1);
+    for has_index in [true, false] {
+        let root = tempfile::tempdir().unwrap();
+        let dir = root.path().join("golden-0");
+        copy(&dir, |name| has_index || !name.ends_with(".txnindex"));
+        let log = Mutex::new(open(&dir, 34, Shutdown::Clean).0);
+        let fetch = || {
+            let reader = log.lock().reader();
+            reader.aborted_in(&reader.read(25, 1000, 34, true)?, &log)
+        };
+        assert!(matches!(fetch(), Err(ReadError::Changed)), "one scan");
+        assert_eq!(fetch().unwrap(), expected);
+        log.lock().close().unwrap();
+        assert_eq!(files(&dir), golden);
+    }
 }

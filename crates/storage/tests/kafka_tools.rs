@@ -12,10 +12,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use protocol::records::{BatchBuilder, Compression};
+use protocol::records::{BatchBuilder, Compression, EndTxnMarker, Outcome};
 use storage::compact::{CleanOptions, Pace, clean};
 use storage::disk::RealDisk;
-use storage::{Log, LogConfig, LogDeps, OpenOptions, Shutdown, ValidatedBatch};
+use storage::{Admission, Log, LogConfig, LogDeps, OpenOptions, Origin, Shutdown, ValidatedBatch};
 use types::{LeaderEpoch, ManualClock, ProducerEpoch, ProducerId, TopicPartition};
 
 const NOW_MS: i64 = 1_700_000_000_000;
@@ -220,4 +220,39 @@ fn kafka_reads_what_compaction_leaves() {
     let left = 2000 - usize::try_from(report.dropped_count).unwrap();
     assert!(left < 700, "{report:?}");
     check_everything(&libs, &dir, left);
+}
+
+#[test]
+fn kafka_reads_the_index_of_aborted_transactions() {
+    let Some(libs) = std::env::var_os("KAFKA_LIBS").map(PathBuf::from) else {
+        eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.3");
+        return;
+    };
+    let root = tempfile::tempdir().unwrap();
+    let dir = root.path().join("t-0");
+    let mut log = open(&dir, 0, Shutdown::Clean);
+    for id in (0..100).map(ProducerId) {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.append(NOW_MS, None, Some(b"v"), &[]).unwrap();
+        builder
+            .set_producer(id, ProducerEpoch(0), 0)
+            .set_transactional(true);
+        let marker = EndTxnMarker {
+            outcome: Outcome::Abort,
+            coordinator_epoch: 0,
+        };
+        for batch in [
+            builder.build(),
+            marker.to_batch(id, ProducerEpoch(0), NOW_MS),
+        ] {
+            let batch = ValidatedBatch::new(&batch.unwrap().bytes).unwrap();
+            let batch = batch.with_origin(Origin::Producer(Admission::Unchecked));
+            log.append_as_leader(&[batch], LeaderEpoch(0)).unwrap();
+        }
+    }
+    log.close().unwrap();
+    let text = dump(&libs, &dir, ".txnindex", &[]);
+    assert_eq!(text.matches("lastStableOffset").count(), 100, "{text}");
+    let last = "producerId: 99 firstOffset: 198 lastOffset: 199 lastStableOffset: 200";
+    assert!(text.contains(last), "{text}");
 }

@@ -10,9 +10,10 @@ use super::pace::{Pace, Stopped};
 use crate::disk::{DiskFile, write_all_at};
 use crate::files::names::Kind;
 use crate::log::{CleanedFiles, Group};
+use crate::segment::aborts::encode_aborts;
 use crate::segment::index::Entry;
 use crate::segment::{BuiltIndexes, IndexBuilder, Indexes, Segment};
-use crate::{Error, LogConfig, room};
+use crate::{AbortedTransaction, Error, LogConfig, room};
 
 /// The largest segment, because positions in it are 32 bits.
 const SIZE_BYTES_MAX: u64 = i32::MAX as u64;
@@ -28,6 +29,8 @@ pub(super) struct Cleaned {
     files: Option<CleanedFiles>,
     builder: IndexBuilder,
     indexes: BuiltIndexes,
+    /// The entries of the markers so far.
+    pub(super) aborts: Vec<AbortedTransaction>,
     /// Bytes of the batches so far, and how many of them are in the file.
     size_bytes: u64,
     written_bytes: u64,
@@ -46,6 +49,7 @@ impl Cleaned {
             files: None,
             builder: IndexBuilder::new(group.base_offset(), config.index_interval_bytes),
             indexes: BuiltIndexes::default(),
+            aborts: Vec::new(),
             size_bytes: 0,
             written_bytes: 0,
             buffer: Vec::new(),
@@ -142,7 +146,7 @@ impl Cleaned {
     /// would take its records for newer otherwise.
     pub(super) fn finish(
         &mut self,
-        transactions: &[u8],
+        aborts_file: Option<&Arc<dyn DiskFile>>,
         modified_ms: TimestampMs,
         pace: &mut Pace<'_>,
     ) -> Result<Result<(), io::Error>, Stopped> {
@@ -153,8 +157,8 @@ impl Cleaned {
         };
         let written = write(&*files.offsets, &encode(&self.indexes.offsets), 0)
             .and_then(|()| write(&*files.times, &encode(&self.indexes.times), 0))
-            .and_then(|()| match &files.transactions {
-                Some(file) => write(&**file, transactions, 0),
+            .and_then(|()| match aborts_file {
+                Some(file) => write(&**file, &encode_aborts(&self.aborts), 0),
                 None => Ok(()),
             })
             .and_then(|()| files.log.set_modified_ms(modified_ms));
@@ -163,7 +167,7 @@ impl Cleaned {
             source: Arc::new(e),
         })?;
         let all = [Some(&files.log), Some(&files.offsets), Some(&files.times)];
-        let all = all.into_iter().chain([files.transactions.as_ref()]);
+        let all = all.into_iter().chain([aborts_file]);
         Ok(all.flatten().try_for_each(|file| file.sync()))
     }
 
@@ -175,14 +179,16 @@ impl Cleaned {
         indexes.offsets.trust(&self.indexes.offsets);
         indexes.times.trust(&self.indexes.times);
         let size = self.size_bytes;
-        Segment::new(
+        let segment = Segment::new(
             like.disk(),
             like.dir(),
             base,
             size,
             like.modified_ms(),
             indexes,
-        )
+        );
+        segment.trust_aborts(&self.aborts);
+        segment
     }
 
     pub(super) fn size_bytes(&self) -> u64 {

@@ -12,9 +12,7 @@
 //! it holds the producer's sequence number. The last batch of a group stays, so that every segment still ends where the
 //! next one begins, and consumers and followers reach the end of the log.
 //!
-//! Transactions: control batches always stay. A transaction's record may have been aborted, so it replaces no earlier
-//! record, and its tombstones stay; but a later record outside of transactions replaces it. This keeps more than
-//! necessary, until aborted transactions are known here.
+//! What happens to aborted records and to markers stands in [`transactions`](super::transactions).
 
 use protocol::records::{BatchHeader, KeyedRecord};
 use types::{Offset, TimestampMs};
@@ -31,26 +29,8 @@ pub(super) struct Round {
     pub(super) delete_retention_ms: i64,
 }
 
-/// What happens to a batch, by its header alone.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
-    /// The batch stays unchanged.
-    Keep,
-    /// Each record is decided on.
-    Filter,
-}
-
 impl Round {
-    /// Whether the records of the batch have to be decided on.
-    pub(super) fn verdict(&self, header: &BatchHeader) -> Verdict {
-        if header.is_control() || header.base_offset >= self.end_offset {
-            Verdict::Keep
-        } else {
-            Verdict::Filter
-        }
-    }
-
-    /// Whether a record of a [`Verdict::Filter`] batch stays.
+    /// Whether a record stays that was not aborted.
     pub(super) fn keeps(&self, header: &BatchHeader, record: &KeyedRecord<'_>) -> bool {
         if record.offset >= self.end_offset {
             return true;
@@ -62,18 +42,17 @@ impl Round {
             return false;
         }
         record.has_value
-            || header.is_transactional()
             || header
                 .delete_horizon_ms()
                 .is_none_or(|horizon| self.now_ms < horizon)
     }
 
     /// Whether a record that stays is a tombstone that will be removed after the delete horizon.
-    pub(super) fn waits(&self, header: &BatchHeader, record: &KeyedRecord<'_>) -> bool {
-        !record.has_value && record.offset < self.end_offset && !header.is_transactional()
+    pub(super) fn waits(&self, record: &KeyedRecord<'_>) -> bool {
+        !record.has_value && record.offset < self.end_offset
     }
 
-    /// The delete horizon for a batch with such tombstones, if it has none yet.
+    /// The delete horizon for a batch with such tombstones, or for a spent marker, if it has none yet.
     pub(super) fn new_horizon(&self, header: &BatchHeader) -> Option<TimestampMs> {
         let is_new = !header.has_delete_horizon();
         is_new.then(|| self.now_ms.saturating_add(self.delete_retention_ms))

@@ -17,6 +17,7 @@ mod crash;
 mod model;
 mod retention;
 mod rounds;
+mod transactions;
 
 const DIR: &str = "/data/t-0";
 const NOW_MS: i64 = 1_700_000_000_000;
@@ -189,17 +190,18 @@ fn batches(log: &Log) -> Vec<protocol::records::Batch> {
 }
 
 fn rows(log: &Log) -> Vec<Row> {
+    batches(log).iter().flat_map(rows_of).collect()
+}
+
+fn rows_of(batch: &protocol::records::Batch) -> Vec<Row> {
     let text = |bytes: Bytes| String::from_utf8(bytes.to_vec()).unwrap();
-    let mut rows = Vec::new();
-    for batch in batches(log) {
-        for record in batch.records(1 << 20).unwrap() {
-            let record = record.unwrap();
-            let offset = batch.header.offset_at(record.offset_delta);
-            let key = record.key.map_or_else(|| "?".to_owned(), text);
-            rows.push((offset, key, record.value.map(text)));
-        }
-    }
-    rows
+    let records = batch.records(1 << 20).unwrap().map(|record| {
+        let record = record.unwrap();
+        let offset = batch.header.offset_at(record.offset_delta);
+        let key = record.key.map_or_else(|| "?".to_owned(), text);
+        (offset, key, record.value.map(text))
+    });
+    records.collect()
 }
 
 /// Formats rows as `a1@0 b-@3`.

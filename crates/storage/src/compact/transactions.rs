@@ -36,8 +36,8 @@ pub enum MarkerFate {
 /// Follows the transactions of a log through one pass over its batches, below the last stable offset.
 #[derive(Debug, Clone, Default)]
 pub struct CleanedTransactions {
-    /// First offsets of aborted transactions, by producer and marker.
-    aborted: BTreeMap<(ProducerId, Offset), Offset>,
+    /// By producer and marker.
+    aborted: BTreeMap<(ProducerId, Offset), AbortedTransaction>,
     /// Producers with a batch since their last marker.
     met: HashSet<ProducerId>,
 }
@@ -45,8 +45,7 @@ pub struct CleanedTransactions {
 impl CleanedTransactions {
     /// Sets the aborted transactions that overlap the batches that come next.
     pub fn set_aborted(&mut self, aborted: impl IntoIterator<Item = AbortedTransaction>) {
-        let by_marker =
-            |it: AbortedTransaction| ((it.producer_id, it.last_offset), it.first_offset);
+        let by_marker = |it: AbortedTransaction| ((it.producer_id, it.last_offset), it);
         self.aborted = aborted.into_iter().map(by_marker).collect();
     }
 
@@ -62,7 +61,14 @@ impl CleanedTransactions {
             .range((id, header.base_offset)..=(id, Offset::MAX));
         later
             .next()
-            .is_some_and(|(_, first_offset)| *first_offset <= header.last_offset())
+            .is_some_and(|(_, aborted)| aborted.first_offset <= header.last_offset())
+    }
+
+    /// The transaction that this marker aborts.
+    #[must_use]
+    pub fn aborted_by(&self, marker: &BatchHeader) -> Option<AbortedTransaction> {
+        let key = (marker.producer_id, marker.last_offset());
+        self.aborted.get(&key).copied()
     }
 
     /// Decides on a marker. The pass must have begun at the log's first batch.

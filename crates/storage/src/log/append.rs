@@ -426,6 +426,7 @@ impl Log {
 
     fn update_producer(&mut self, placed: &Placed<'_>, now_ms: TimestampMs) {
         let header = &placed.header;
+        self.aborts.is_kept |= header.is_transactional();
         if !header.is_control() {
             self.producers.on_batch(header, now_ms);
             return;
@@ -436,8 +437,9 @@ impl Log {
         };
         match batch.control_record() {
             Ok(Some(ControlRecord::EndTxn(marker))) => {
-                // The entry of an aborted transaction in the transaction index is not written yet.
-                let _ended = self.producers.on_marker(header, marker, now_ms);
+                if let Some(aborted) = self.producers.on_marker(header, marker, now_ms) {
+                    self.push_abort(aborted);
+                }
             }
             Ok(_) => {}
             Err(error) => {

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs};
 
-use super::Log;
+use super::{Log, LogReader};
 use crate::producers::LastBatches;
 use crate::segment::Segment;
 use crate::{Error, LogConfig};
@@ -130,10 +130,12 @@ impl Log {
             segments: Arc::clone(&self.segments),
             config: self.config.clone(),
             first_dirty_offset: clean_offset.max(self.log_start_offset),
-            // Only durable segments are compacted, so that recovery never meets a compacted one.
+            // Only durable segments are compacted, so that recovery never meets a compacted one; and only by outcomes
+            // that a power failure cannot take back.
             limit_offset: self
                 .last_stable_offset(high_watermark)
-                .min(self.recovery_point),
+                .min(self.recovery_point)
+                .min(self.undurable_transaction.unwrap_or(Offset::MAX)),
             apart: self.ends_of_missing(),
         })
     }
@@ -144,6 +146,11 @@ impl Log {
         self.cleaning.is_running = true;
         self.cleaning.began_after = self.truncation_count;
         Some(view)
+    }
+
+    /// A reader, unless the log was truncated since the compaction began.
+    pub(super) fn reader_for_cleaning(&self) -> Option<LogReader> {
+        (self.cleaning.began_after == self.truncation_count).then(|| self.reader())
     }
 
     /// Ends a compaction. `clean_offset` is its new end; `None` if it ended early. It is ignored if the log was
@@ -174,6 +181,11 @@ impl CleaningView {
     /// them: the gap would no longer be visible, and the files may be put back.
     pub(crate) fn may_join(&self, base_offset: Offset) -> bool {
         !self.apart.contains(&base_offset)
+    }
+
+    /// Whether segments are missing. They may come back, with records whose markers are then needed.
+    pub(crate) fn has_missing(&self) -> bool {
+        !self.apart.is_empty()
     }
 
     /// Only records below this offset may be compacted. It is the base offset of a segment.

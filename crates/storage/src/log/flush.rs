@@ -38,6 +38,8 @@ pub struct FlushJob {
     segments: Vec<Arc<Segment>>,
     unsynced: Unsynced,
     up_to: Offset,
+    /// First offset of the oldest transaction that is open there.
+    open_transaction: Option<Offset>,
     truncation_count: u64,
     is_first: bool,
     is_retired: Arc<AtomicBool>,
@@ -81,6 +83,9 @@ impl FlushJob {
             self.sync_file(&segment.path(Kind::OffsetIndex))?;
             self.sync_file(&segment.path(Kind::TimeIndex))?;
         }
+        for path in &self.unsynced.files {
+            self.sync_file(path)?;
+        }
         let folder = self.unsynced.folder;
         if folder.is_some() {
             self.sync_file(&self.dir.join(partition_metadata::NAME))?;
@@ -111,6 +116,7 @@ impl Unsynced {
         self.names |= other.names;
         self.epochs |= other.epochs;
         self.sealed.extend(other.sealed);
+        self.files.extend(other.files);
         self.folder = self.folder.max(other.folder);
     }
 }
@@ -162,6 +168,7 @@ impl Log {
                 .collect(),
             unsynced: self.syncing.unsynced.clone(),
             up_to: self.log_end_offset,
+            open_transaction: self.producers.first_open_offset(),
             truncation_count: self.truncation_count,
             is_first,
             is_retired: Arc::clone(&self.is_retired),
@@ -181,7 +188,10 @@ impl Log {
             self.unsynced.add(job.unsynced);
             self.note_chores();
         } else if job.truncation_count == self.truncation_count {
-            self.recovery_point = self.recovery_point.max(job.up_to);
+            if job.up_to >= self.recovery_point {
+                self.recovery_point = job.up_to;
+                self.undurable_transaction = job.open_transaction;
+            }
             self.dir_state.note_synced(job.unsynced.appended_bytes);
         }
         run
@@ -221,6 +231,7 @@ impl Log {
     /// Writes the first epochs, the index entries and, every 64 MiB, the producers, so that recovery begins near the
     /// recovery point.
     fn write_caches(&mut self) -> Result<(), Error> {
+        self.try_to_write_aborts();
         self.write_due_epochs()?;
         // The indexes of sealed segments were written when they were sealed, unless the disk was full.
         for segment in &self.unsynced.sealed {

@@ -20,6 +20,7 @@ pub(super) struct ListedSegment {
     pub(super) modified_ms: TimestampMs,
     pub(super) offset_index_bytes: Option<u64>,
     pub(super) time_index_bytes: Option<u64>,
+    pub(super) has_aborts: bool,
 }
 
 impl ListedSegment {
@@ -40,6 +41,7 @@ pub(super) struct Listing {
     pub(super) snapshots: BTreeSet<Offset>,
     pub(super) has_epochs: bool,
     pub(super) has_known_segments: bool,
+    pub(super) has_known_aborts: bool,
 }
 
 impl Listing {
@@ -77,7 +79,8 @@ impl Listing {
         };
         let segment = self.segments.get_mut(&offset);
         match (kind, segment) {
-            (Kind::Log | Kind::Snapshot, _) | (Kind::TransactionIndex, Some(_)) => {}
+            (Kind::Log | Kind::Snapshot, _) => {}
+            (Kind::TransactionIndex, Some(segment)) => segment.has_aborts = true,
             (Kind::OffsetIndex, Some(segment)) => {
                 segment.offset_index_bytes = Some(entry.size_bytes);
             }
@@ -92,6 +95,7 @@ impl Listing {
             self.has_epochs = true;
         }
         self.has_known_segments |= entry.name == super::known_segments::NAME;
+        self.has_known_aborts |= entry.name == super::known_aborts::NAME;
         let Some((offset, kind)) = names::parse(&entry.name) else {
             return;
         };

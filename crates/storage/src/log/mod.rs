@@ -15,12 +15,16 @@
 //! A log knows nothing of replicas, the high watermark or requests. One thread at a time uses it, while [`LogReader`]s
 //! read beside it. It has no thread and no timer of its own.
 
+mod aborts;
+mod aborts_scan;
+mod aborts_search;
 mod age;
 mod append;
 mod cleaning;
 mod epochs_load;
 mod first_write;
 mod flush;
+mod known_aborts;
 mod known_segments;
 mod listing;
 mod lookup;
@@ -31,6 +35,7 @@ mod producers_load;
 mod reader;
 mod recovery;
 mod reopen;
+mod replay;
 mod reserve;
 mod retention;
 mod roll;
@@ -60,6 +65,8 @@ use crate::removals::Removals;
 use crate::segment::{IndexBuilder, Segment};
 use crate::{Error, LogConfig};
 
+use aborts::Aborts;
+pub(crate) use aborts_search::aborted_for_cleaning;
 pub use age::SegmentTimes;
 use cleaning::Cleaning;
 pub(crate) use cleaning::CleaningView;
@@ -97,8 +104,13 @@ pub struct Log {
     log_start_offset: Offset,
     log_end_offset: Offset,
     recovery_point: Offset,
+    /// First offset of the oldest transaction whose marker may lie beyond the recovery point.
+    undurable_transaction: Option<Offset>,
     epochs: Epochs,
     producers: Producers,
+    /// The producers know of the transactions whose markers lie from here on. A snapshot has only open ones.
+    markers_known_from: Offset,
+    aborts: Aborts,
     /// Offsets of the producer snapshots on disk.
     snapshots: BTreeSet<Offset>,
     unsynced: Unsynced,
@@ -161,6 +173,8 @@ struct Unsynced {
     epochs: bool,
     /// Sealed segments whose index files were written.
     sealed: Vec<Arc<Segment>>,
+    /// The files of aborted transactions that were written.
+    files: BTreeSet<PathBuf>,
     /// Set while the partition's folder and its first files are not durable. It is the number from
     /// [`DirState::note_folder`]. An empty log is not synced because of it: the next start can create it again.
     folder: Option<u64>,
@@ -177,7 +191,7 @@ struct Syncing {
 impl Unsynced {
     /// Whether nothing has to be synced, apart from the folder, which is synced with the first records.
     fn is_empty(&self) -> bool {
-        !self.names && !self.epochs && self.sealed.is_empty()
+        !self.names && !self.epochs && self.sealed.is_empty() && self.files.is_empty()
     }
 }
 
@@ -345,6 +359,11 @@ impl Log {
         self.deps.clock.wall_ms()
     }
 
+    /// Where the first segment begins, which may be below the log start offset.
+    fn first_base_offset(&self) -> Offset {
+        self.segments.first().map_or(0, |it| it.base_offset())
+    }
+
     fn active_segment(&self) -> &Arc<Segment> {
         self.segments
             .last()
@@ -367,6 +386,7 @@ impl Log {
         let mut segments = self.segments.to_vec();
         change(&mut segments);
         self.segments = segments.into();
+        self.list_aborting_segments();
     }
 
     /// Whether the log refuses all writes: its disk has failed, or it has to be opened again because its state is

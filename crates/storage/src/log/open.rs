@@ -14,7 +14,8 @@ use super::listing::{ListedSegment, Listing, check_topic_id, replace_topic_id};
 use super::lowered::LoweredOffsets;
 use super::recovery::{self, Rules, ScanResult};
 use super::{
-    Active, EpochsFile, Log, LogDeps, OpenOptions, RecoveryReport, Shutdown, Syncing, Unsynced,
+    Aborts, Active, EpochsFile, Log, LogDeps, OpenOptions, RecoveryReport, Shutdown, Syncing,
+    Unsynced,
 };
 use crate::Error;
 use crate::dir_state::DirState;
@@ -87,9 +88,14 @@ impl Log {
             log.unsynced.names = false;
         }
         log.open_epochs(&listing, &walked, shutdown)?;
-        log.recover_producers()?;
+        let is_vouched_beyond_end = log.recover_producers(&listing)?;
         log.remove_surplus_snapshots();
         log.find_missing(known)?;
+        log.try_to_write_aborts();
+        if is_vouched_beyond_end {
+            log.vouch_for_aborts(log.log_end_offset)?;
+            log.sync_names()?;
+        }
         if lowered.is_some() && shutdown != Shutdown::Clean {
             log.finish_truncation()?;
         }
@@ -119,7 +125,10 @@ impl Log {
             log_end_offset: 0,
             recovery_point: 0,
             epochs: Epochs::default(),
+            undurable_transaction: None,
             producers: Producers::default(),
+            markers_known_from: 0,
+            aborts: Aborts::default(),
             snapshots: BTreeSet::new(),
             unsynced: Unsynced::default(),
             syncing: Syncing::default(),

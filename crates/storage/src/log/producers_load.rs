@@ -1,17 +1,15 @@
 //! Restores the producers from the newest usable snapshot and the batches after it.
 
-use std::sync::Arc;
-
-use protocol::records::{Batch, ControlRecord};
 use types::Offset;
 
 use super::Log;
-use crate::Error;
+use super::listing::Listing;
+use super::replay::replay;
 use crate::files::SMALL_FILE_BYTES_MAX;
 use crate::files::names::{self, Kind};
-use crate::producers::snapshot;
+use crate::producers::{Producers, snapshot};
 use crate::segment::Segment;
-use crate::segment::scan::{Scan, Scanned};
+use crate::{AbortedTransaction, Error};
 
 /// The newest snapshots are kept besides those at the base offsets of segments.
 const NEWEST_SNAPSHOTS_KEPT: usize = 2;
@@ -22,104 +20,101 @@ impl Log {
     /// being written. So their snapshots are removed durably. Before that the recovery point is lowered in a file. If
     /// this start is interrupted, the next one may not see the snapshots, but must still sync their removal, because
     /// another power failure could bring them back.
-    pub(super) fn recover_producers(&mut self) -> Result<(), Error> {
-        if self.snapshots.last() <= Some(&self.log_end_offset) {
-            return self.load_producers();
-        }
-        match self.lower_recovery_point(self.log_end_offset, false) {
-            Err(error) if error.is_disk_full() => {
-                tracing::warn!(partition = %self.topic_partition, %error, "no word left of lost records");
+    ///
+    /// Also opens the index of aborted transactions, and returns what [`open_aborts`](Self::open_aborts) does.
+    pub(super) fn recover_producers(&mut self, listing: &Listing) -> Result<bool, Error> {
+        let has_lost_records = self.snapshots.last() > Some(&self.log_end_offset);
+        if has_lost_records {
+            match self.lower_recovery_point(self.log_end_offset, false) {
+                Err(error) if error.is_disk_full() => {
+                    tracing::warn!(partition = %self.topic_partition, %error, "no word left of lost records");
+                }
+                result => result?,
             }
-            result => result?,
         }
-        self.load_producers()?;
-        self.sync_names()
+        let from = self.load_newest_snapshot()?;
+        let is_vouched_beyond_end = self.open_aborts(listing, from)?;
+        self.replay_producers(from, |segment, entry| {
+            segment.push_abort(entry);
+        })?;
+        if self.aborts.is_kept || self.producers.has_transactions() {
+            self.on_aborts_changed();
+        }
+        if has_lost_records {
+            self.sync_names()?;
+        }
+        Ok(is_vouched_beyond_end)
     }
 
-    /// Restores the producers as of the log's end. Removes snapshots that are unusable or beyond the end.
+    /// Restores the producers after a truncation. The index of aborted transactions stays, because it is being read.
     pub(super) fn load_producers(&mut self) -> Result<(), Error> {
+        let from = self.load_newest_snapshot()?;
+        self.replay_producers(from, |_, _| {})
+    }
+
+    /// Removes snapshots that are unusable or beyond the end, and takes the producers from the newest one that is left.
+    /// Returns where their replay has to begin.
+    fn load_newest_snapshot(&mut self) -> Result<Offset, Error> {
         let beyond = self
             .snapshots
             .split_off(&self.log_end_offset.saturating_add(1));
         for offset in beyond {
             self.remove_snapshot(offset)?;
         }
-        self.producers.clear();
-        let mut from = self.log_start_offset;
         while let Some(offset) = self.snapshots.last().copied() {
-            if self.load_snapshot(offset) {
-                from = offset;
-                break;
+            if let Some(producers) = self.read_snapshot(offset) {
+                self.producers = producers;
+                return Ok(offset);
             }
             self.remove_snapshot(offset)?;
         }
-        self.replay_producers(from)
+        self.producers.clear();
+        // Also below the log start: deleting its records does not end a transaction.
+        Ok(self.first_base_offset())
     }
 
-    fn load_snapshot(&mut self, offset: Offset) -> bool {
+    /// `None` if the snapshot is unusable.
+    pub(super) fn read_snapshot(&self, offset: Offset) -> Option<Producers> {
         let path = names::path(&self.dir, offset, Kind::Snapshot);
         let bytes = self.disk().read(&path, SMALL_FILE_BYTES_MAX);
         let decoded = bytes
             .map_err(|e| e.to_string())
             .and_then(|bytes| snapshot::decode(&bytes, offset).map_err(|e| e.to_string()));
-        match decoded {
-            Ok(producers) => {
-                self.producers = producers;
-                true
-            }
-            Err(reason) => {
+        let mut producers = decoded
+            .inspect_err(|reason| {
                 tracing::warn!(path = %path.display(), reason, "producer snapshot is unusable");
-                false
-            }
+            })
+            .ok()?;
+        // Their markers may have been deleted since. Those that are still open begin again with their next batch.
+        if offset < self.first_base_offset() {
+            producers.forget_transactions();
         }
+        Some(producers)
     }
 
-    fn replay_producers(&mut self, from: Offset) -> Result<(), Error> {
-        if from >= self.log_end_offset {
-            return Ok(());
-        }
-        let first = self
-            .segments
-            .partition_point(|s| s.base_offset() <= from)
-            .saturating_sub(1);
-        let segments: Vec<_> = self.segments.iter().skip(first).cloned().collect();
-        for segment in segments {
-            self.replay_segment(&segment, from)?;
-        }
-        Ok(())
-    }
-
-    fn replay_segment(&mut self, segment: &Arc<Segment>, from: Offset) -> Result<(), Error> {
-        let mut scan = segment.scan_near(from)?;
-        while let Some(scanned) = scan.next().map_err(|stop| segment.corrupt(stop))? {
-            if scanned.header.has_producer() && scanned.header.base_offset >= from {
-                self.replay_batch(segment, &scan, &scanned)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn replay_batch(
+    fn replay_producers(
         &mut self,
-        segment: &Segment,
-        scan: &Scan,
-        scanned: &Scanned,
+        from: Offset,
+        on_aborted: impl FnMut(&Segment, AbortedTransaction),
     ) -> Result<(), Error> {
-        let header = &scanned.header;
-        if !header.is_control() {
-            self.producers.on_batch(header, header.max_timestamp);
-            return Ok(());
-        }
-        let bytes = scan
-            .read_batch(scanned)
-            .map_err(|e| segment.corrupt(e.into()))?;
-        let marker = Batch::parse(&bytes).and_then(|batch| batch.control_record());
-        if let Ok(Some(ControlRecord::EndTxn(marker))) = marker {
-            let _ended = self
-                .producers
-                .on_marker(header, marker, header.max_timestamp);
-        }
+        let offsets = from..self.log_end_offset;
+        replay(&self.segments, offsets, &mut self.producers, on_aborted)?;
+        self.markers_known_from = from;
+        let are_markers_unknown = from > self.recovery_point && self.producers.has_transactions();
+        self.undurable_transaction = match are_markers_unknown {
+            true => Some(self.log_start_offset),
+            false => self.producers.first_unstable_offset(self.recovery_point),
+        };
         Ok(())
+    }
+
+    /// Removes the snapshots up to `offset`, before compaction removes a marker there. A replay from one of them would
+    /// not find the end of a transaction that it has as open.
+    pub(crate) fn remove_snapshots_up_to(&mut self, offset: Offset) -> Result<(), Error> {
+        self.check_online()?;
+        let gone: Vec<_> = self.snapshots.range(..=offset).copied().collect();
+        gone.into_iter()
+            .try_for_each(|offset| self.remove_snapshot(offset))
     }
 
     pub(super) fn remove_snapshot(&mut self, offset: Offset) -> Result<(), Error> {
@@ -150,8 +145,8 @@ impl Log {
     /// Removes producers that have been silent for `producer.id.expiration.ms`, and transactions whose end is below the
     /// high watermark.
     pub fn expire_producers(&mut self, now_ms: types::TimestampMs, high_watermark: Offset) {
+        self.on_high_watermark(high_watermark);
         self.producers
             .expire(now_ms, self.config.producer_id_expiration_ms);
-        self.producers.on_high_watermark(high_watermark);
     }
 }

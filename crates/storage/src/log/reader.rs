@@ -23,6 +23,9 @@ pub struct LogReader {
     /// Kafka's compaction leaves gaps by removing whole segments.
     may_have_gaps: bool,
     index_interval_bytes: u64,
+    /// See [`Aborts`](super::aborts::Aborts).
+    pub(super) aborting_segments: Option<Arc<[Arc<Segment>]>>,
+    pub(super) aborts_doubted_below: Offset,
 }
 
 impl Log {
@@ -37,6 +40,8 @@ impl Log {
             verifies_crc: self.config.verify_reads,
             may_have_gaps: self.config.compact,
             index_interval_bytes: self.config.index_interval_bytes,
+            aborting_segments: self.aborts.segments.clone(),
+            aborts_doubted_below: self.aborts.doubted_below,
         }
     }
 }
@@ -172,7 +177,7 @@ impl LogReader {
     }
 
     /// A disk that fails to read takes its directory offline, like one that fails to write.
-    fn on_error(&self, error: ReadError) -> ReadError {
+    pub(super) fn on_error(&self, error: ReadError) -> ReadError {
         match error {
             ReadError::Storage(error) => self.dir_state.on_read_error(error).into(),
             error => error,

@@ -103,7 +103,7 @@ impl Log {
     }
 
     /// The end offset of a segment, exclusive.
-    fn end_of(&self, index: usize) -> Offset {
+    pub(super) fn end_of(&self, index: usize) -> Offset {
         let next = self.segments.get(index + 1);
         next.map_or(self.log_end_offset, |next| next.base_offset())
     }
@@ -231,7 +231,7 @@ impl Log {
 
     /// Removes producer snapshots below the log start offset, except for the newest snapshot.
     fn remove_snapshots_below_log_start(&mut self) -> Result<(), Error> {
-        let first = self.segments.first().map_or(0, |s| s.base_offset());
+        let first = self.first_base_offset();
         let newest = self.snapshots.last().copied().unwrap_or(0);
         let gone: Vec<_> = self.snapshots.range(..first.min(newest)).copied().collect();
         gone.into_iter()

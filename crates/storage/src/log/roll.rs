@@ -186,6 +186,7 @@ impl Log {
     /// Writes a snapshot of the producers as of the log's end, from which recovery can start. Not synced, because it
     /// can be rebuilt from the log.
     pub(super) fn write_producer_snapshot(&mut self, offset: Offset) -> Result<(), Error> {
+        self.try_to_vouch_for_aborts(offset);
         let path = names::path(&self.dir, offset, Kind::Snapshot);
         let bytes = snapshot::encode(&self.producers);
         let result = self.disk().replace(&path, &bytes, false);

@@ -43,8 +43,6 @@ pub(crate) struct CleanedFiles {
     pub(crate) log: Arc<dyn DiskFile>,
     pub(crate) offsets: Arc<dyn DiskFile>,
     pub(crate) times: Arc<dyn DiskFile>,
-    /// Only if one of the old segments has this file.
-    pub(crate) transactions: Option<Arc<dyn DiskFile>>,
 }
 
 /// Segments that are merged into one, and their end offset (exclusive).
@@ -79,32 +77,34 @@ impl Log {
     ///
     /// # Errors
     /// If the log is offline, or the disk returns an error.
-    pub(crate) fn create_cleaned(
-        &mut self,
-        base_offset: Offset,
-        has_transactions: bool,
-    ) -> Result<CleanedFiles, Error> {
+    pub(crate) fn create_cleaned(&mut self, base_offset: Offset) -> Result<CleanedFiles, Error> {
         self.check_online()?;
         self.cancel_swap()?;
-        let create = |kind| {
-            let path = beside(&self.dir, base_offset, kind, names::CLEANED);
-            let created = self.disk().create(&path).and_then(|file| {
-                file.set_len(0)?;
-                Ok(file)
-            });
-            created.map_err(|e| Error::io(&path, e))
-        };
         Ok(CleanedFiles {
             disk: Arc::clone(self.disk()),
             dir: Arc::clone(&self.dir),
-            log: create(Kind::Log)?,
-            offsets: create(Kind::OffsetIndex)?,
-            times: create(Kind::TimeIndex)?,
-            transactions: match has_transactions {
-                true => Some(create(Kind::TransactionIndex)?),
-                false => None,
-            },
+            log: self.create_cleaned_file(base_offset, Kind::Log)?,
+            offsets: self.create_cleaned_file(base_offset, Kind::OffsetIndex)?,
+            times: self.create_cleaned_file(base_offset, Kind::TimeIndex)?,
         })
+    }
+
+    /// Creates one file of step 1.
+    ///
+    /// # Errors
+    /// If the log is offline, or the disk returns an error.
+    pub(crate) fn create_cleaned_file(
+        &self,
+        base_offset: Offset,
+        kind: Kind,
+    ) -> Result<Arc<dyn DiskFile>, Error> {
+        self.check_online()?;
+        let path = beside(&self.dir, base_offset, kind, names::CLEANED);
+        let created = self.disk().create(&path).and_then(|file| {
+            file.set_len(0)?;
+            Ok(file)
+        });
+        created.map_err(|e| Error::io(&path, e))
     }
 
     /// Removes the files of steps 1 and 2, as far as possible.
@@ -210,6 +210,7 @@ impl Log {
         self.cleaning.pending = None;
         self.mark_names();
         self.remove_surplus_snapshots();
+        self.try_to_vouch_for_aborts(self.log_end_offset);
         Ok(true)
     }
 

@@ -11,6 +11,7 @@ use super::*;
 use crate::disk::FaultDisk;
 use crate::{AppendError, ReadError};
 
+mod admission;
 mod append;
 mod checksums;
 mod disk;

@@ -3,9 +3,14 @@
 use protocol::records::{ControlRecord, Marker};
 use types::{Offset, ProducerIdAndEpoch, TimestampMs};
 
+use super::replay::replay;
 use super::{Log, ValidatedBatch};
-use crate::producers::producer_of;
+use crate::producers::{Producers, producer_of};
 use crate::{Admission, AppendError, Origin, Standing};
+
+/// Whole segments that [`Log::recall_markers`] reads at most. A high watermark that lags further was lost with its
+/// checkpoint, and the markers count as replicated, as they always do in Kafka.
+const RECALLED_BYTES_MAX: u64 = 256 << 20;
 
 impl Log {
     /// Where this producer stands. Unless its transaction is open here, its coordinator has to be asked before a
@@ -40,6 +45,41 @@ impl Log {
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         self.producers
             .last_stable_offset(self.log_start_offset, high_watermark)
+    }
+
+    /// Frees what was kept of the transactions whose markers are below the high watermark.
+    pub fn on_high_watermark(&mut self, high_watermark: Offset) {
+        self.producers.on_high_watermark(high_watermark);
+        self.markers_known_from = self.markers_known_from.max(high_watermark);
+    }
+
+    /// Makes [`last_stable_offset`](Self::last_stable_offset) exact from this high watermark on. Call it after the log
+    /// was opened or truncated: the producers then come from a snapshot, which does not have the transactions that
+    /// ended between the high watermark and itself. Reads the log only if that may be the case.
+    pub fn recall_markers(&mut self, high_watermark: Offset) {
+        let end = self.markers_known_from.min(self.log_end_offset);
+        if high_watermark >= end || !self.aborts.is_kept || self.is_offline() {
+            return self.on_high_watermark(high_watermark);
+        }
+        let mut snapshots = self.snapshots.range(..=high_watermark).rev();
+        let (from, mut earlier) = snapshots
+            .find_map(|offset| Some((*offset, self.read_snapshot(*offset)?)))
+            .unwrap_or((self.first_base_offset(), Producers::default()));
+        let between = self.segments.iter().take(self.segment_of(end));
+        let between = between.skip(self.segment_of(from) + 1);
+        if between.map(|it| it.size_bytes()).sum::<u64>() > RECALLED_BYTES_MAX {
+            return;
+        }
+        match replay(&self.segments, from..end, &mut earlier, |_, _| {}) {
+            Ok(()) => {
+                earlier.on_high_watermark(high_watermark);
+                self.producers.recall_ended(&earlier, end);
+                self.markers_known_from = high_watermark;
+            }
+            Err(error) => {
+                tracing::warn!(partition = %self.topic_partition, %error, "markers above the high watermark cannot be read");
+            }
+        }
     }
 
     /// When the oldest open transaction began.

@@ -35,10 +35,7 @@ impl Log {
         if offset >= self.log_end_offset {
             return self.truncate_epochs(offset);
         }
-        let first = self
-            .segments
-            .first()
-            .map_or(0, |segment| segment.base_offset());
+        let first = self.first_base_offset();
         if offset < first {
             return self.truncate_fully_and_start_at(offset);
         }
@@ -60,10 +57,7 @@ impl Log {
     /// If the disk returns an error. The log is then offline.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<(), Error> {
         self.check_online()?;
-        let first = self
-            .segments
-            .first()
-            .map_or(0, |segment| segment.base_offset());
+        let first = self.first_base_offset();
         // If one of these fails, nothing has changed yet.
         self.create_folder()
             .map_err(|error| self.dir_state.on_error(error))?;
@@ -90,6 +84,10 @@ impl Log {
         self.forget_segments(offset);
         self.start_empty(offset)?;
         self.producers.clear();
+        self.markers_known_from = offset;
+        self.undurable_transaction = None;
+        self.aborts.doubted_below = 0;
+        self.vouch_for_aborts(offset)?;
         let mut epochs = self.epochs.clone();
         epochs.clear();
         self.set_epochs(epochs)?;
@@ -127,6 +125,7 @@ impl Log {
         epochs.truncate_end(cut.end_offset);
         self.set_epochs(epochs)?;
         self.load_producers()?;
+        self.vouch_for_aborts(cut.end_offset)?;
         self.flush()?;
         self.cut_missing(cut.end_offset);
         Ok(())
@@ -166,6 +165,11 @@ impl Log {
             .map_err(|e| Error::io(&path, e))?;
         let now_ms = self.now_ms();
         let segment = Segment::new(self.disk(), old.dir(), base, cut.position, now_ms, indexes);
+        let is_complete = segment.inherit_aborts(old, cut.end_offset);
+        self.aborts.doubted_below = match is_complete {
+            true => self.aborts.doubted_below.min(cut.end_offset),
+            false => cut.end_offset,
+        };
         let segment = Arc::new(segment);
         segment.sync()?;
         self.start_active(base, now_ms);
@@ -174,6 +178,9 @@ impl Log {
             segments.pop();
             segments.push(segment);
         });
+        if old.has_abort_index() {
+            self.on_aborts_changed();
+        }
         Ok(())
     }
 }

@@ -205,6 +205,31 @@ impl Producers {
         self.unstable.shrink();
     }
 
+    /// Whether a producer has an open transaction, or has had a marker.
+    pub(crate) fn has_transactions(&self) -> bool {
+        let mut producers = self.by_id.values();
+        producers.any(|it| it.transaction_start.is_some() || it.coordinator_epoch >= 0)
+    }
+
+    /// First offset of the oldest open transaction.
+    pub(crate) fn first_open_offset(&self) -> Option<Offset> {
+        self.unstable.first_open_offset()
+    }
+
+    /// Takes over from another state of the same log the transactions that ended below `end`. This one knows only of
+    /// those from there on.
+    pub(crate) fn recall_ended(&mut self, other: &Self, end: Offset) {
+        self.unstable.recall(&other.unstable, end);
+    }
+
+    /// Forgets all transactions, and keeps the sequences.
+    pub(crate) fn forget_transactions(&mut self) {
+        self.unstable = Unstable::default();
+        for producer in self.by_id.values_mut() {
+            producer.transaction_start = None;
+        }
+    }
+
     /// Forgets all producers.
     pub(crate) fn clear(&mut self) {
         *self = Self::default();

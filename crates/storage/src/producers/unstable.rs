@@ -66,6 +66,13 @@ impl Unstable {
         }
     }
 
+    pub(super) fn recall(&mut self, other: &Self, end: Offset) {
+        self.on_high_watermark(end);
+        for ended in other.ended.iter().rev().filter(|it| it.marker_offset < end) {
+            self.ended.push_front(*ended);
+        }
+    }
+
     /// Frees the memory that a replay or a stalled high watermark has taken.
     pub(super) fn shrink(&mut self) {
         self.ended.shrink_to_fit();

@@ -12,6 +12,7 @@
 //! Checksums are verified for bytes that may have come from the disk. Bytes that this process has written or verified,
 //! and that have been in memory since, are not verified again (`docs/adr/0008-checksums-of-reads.md`).
 
+pub(crate) mod aborts;
 pub(crate) mod buffers;
 mod cursors;
 pub(crate) mod index;
@@ -35,6 +36,7 @@ use types::{Offset, TimestampMs};
 use crate::Error;
 use crate::disk::{Disk, DiskFile, write_all_at, writes_are_lost};
 use crate::files::names::{self, Kind};
+use aborts::AbortIndex;
 use cursors::Cursors;
 use index::{Index, OffsetEntry, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
@@ -68,6 +70,8 @@ pub(crate) struct Segment {
     /// Whether the indexes were rebuilt after a read had found damage. That happens only once.
     is_rebuilt: AtomicBool,
     pub(crate) indexes: RwLock<Indexes>,
+    /// `None` in a segment without aborted transactions.
+    aborts: RwLock<Option<Box<AbortIndex>>>,
     cursors: Cursors,
 }
 
@@ -154,6 +158,7 @@ impl Segment {
             modified_ms: AtomicI64::new(modified_ms),
             is_rebuilt: AtomicBool::new(false),
             indexes: RwLock::new(indexes),
+            aborts: RwLock::new(None),
             cursors: Cursors::default(),
         }
     }
@@ -201,14 +206,11 @@ impl Segment {
         };
         let indexes = Indexes::of_files(&self.disk, &self.dir, self.base_offset, offsets, times);
         let (size, modified) = (self.size_bytes(), self.modified_ms());
-        Self::new(
-            &self.disk,
-            &self.dir,
-            self.base_offset,
-            size,
-            modified,
-            indexes,
-        )
+        let base = self.base_offset;
+        Self {
+            aborts: RwLock::new(self.aborts.read().clone()),
+            ..Self::new(&self.disk, &self.dir, base, size, modified, indexes)
+        }
     }
 
     pub(crate) fn base_offset(&self) -> Offset {

@@ -157,7 +157,13 @@ impl Scan {
 
     /// Reads a complete batch that was scanned.
     pub(crate) fn read_batch(&self, scanned: &Scanned) -> io::Result<Bytes> {
-        let mut bytes = vec![0; scanned.header.size_in_bytes()];
+        let size_bytes = scanned.header.size_in_bytes();
+        let start = scanned.position.checked_sub(self.window_position);
+        let start = start.and_then(|start| usize::try_from(start).ok());
+        if let Some(bytes) = start.and_then(|start| self.window.get(start..start + size_bytes)) {
+            return Ok(Bytes::copy_from_slice(bytes));
+        }
+        let mut bytes = vec![0; size_bytes];
         let read = self.file.read_at(&mut bytes, scanned.position)?;
         bytes.truncate(read);
         Ok(bytes.into())

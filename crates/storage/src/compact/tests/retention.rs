@@ -1,7 +1,5 @@
 //! Tombstones, compaction lags, transactions, and retention together with compaction.
 
-use protocol::records::{EndTxnMarker, Outcome};
-
 use super::*;
 
 #[test]
@@ -99,61 +97,4 @@ fn retention_applies_to_compacted_logs_only_if_configured() {
     assert!(!retired.is_empty());
     log.remove_retired(retired, later).unwrap();
     assert_eq!(log.log_start_offset(), 3);
-}
-
-fn transactional(bench: &Bench, sequence: i32, items: &str) {
-    let batch = batch(items, |builder| {
-        builder
-            .set_producer(ProducerId(1), ProducerEpoch(0), sequence)
-            .set_transactional(true);
-    });
-    let batch = batch.with_origin(crate::Origin::Producer(crate::Admission::Unchecked));
-    bench.log.lock().append_as_leader(&[batch], EPOCH).unwrap();
-}
-
-fn end(bench: &Bench, outcome: Outcome) {
-    let marker = EndTxnMarker {
-        outcome,
-        coordinator_epoch: 0,
-    };
-    let batch = marker
-        .to_batch(ProducerId(1), ProducerEpoch(0), NOW_MS)
-        .unwrap();
-    let batch = ValidatedBatch::new(&batch.bytes).unwrap();
-    bench.log.lock().append_as_leader(&[batch], EPOCH).unwrap();
-}
-
-#[test]
-fn an_aborted_record_never_takes_the_place_of_an_earlier_one() {
-    let bench = Bench::new();
-    bench.produce("a1 b1");
-    transactional(&bench, 0, "a2 b-");
-    end(&bench, Outcome::Abort);
-    transactional(&bench, 2, "b3");
-    end(&bench, Outcome::Commit);
-    bench.produce("c1 b4");
-    bench.clean();
-    bench.advance_ms(10_000);
-    bench.produce("d1");
-    bench.clean();
-    let rows = bench.rows();
-    let keyed: Vec<_> = rows
-        .into_iter()
-        .filter(|(_, key, _)| key.len() == 1)
-        .collect();
-    assert_eq!(short(&keyed), "a1@0 a2@2 c1@7 b4@8 d1@9");
-    let controls = bench.headers().into_iter().filter(|h| h.is_control());
-    assert_eq!(controls.map(|h| h.base_offset).collect::<Vec<_>>(), [4, 6]);
-}
-
-#[test]
-fn nothing_is_cleaned_beyond_an_open_transaction() {
-    let bench = Bench::new();
-    bench.produce("a1 a2");
-    bench.seal();
-    transactional(&bench, 0, "b1");
-    bench.produce("a3");
-    let report = bench.clean();
-    assert_eq!(report.clean_offset, 2);
-    assert_eq!(short(&bench.rows()), "a2@1 b1@2 a3@3");
 }

@@ -1,0 +1,252 @@
+//! Rewrites one group of segments without the records and markers that go, and puts the result into the log.
+
+use std::io;
+
+use protocol::records::{Batch, BatchHeader, ControlRecord, empty_batch};
+use types::{Offset, TimestampMs};
+
+use super::MarkerFate;
+use super::batches::Batches;
+use super::cleaned::Cleaned;
+use super::pace::{Pace, Stopped};
+use super::round::{Worker, bad};
+use super::rules::Round;
+use crate::Error;
+use crate::disk::is_short_of_resources;
+use crate::files::names::Kind;
+use crate::log::Group;
+use crate::producers::LastBatches;
+use crate::segment::Segment;
+
+impl Worker<'_> {
+    pub(super) fn clean_group(
+        &mut self,
+        group: &Group,
+        round: &Round,
+        pace: &mut Pace<'_>,
+    ) -> Result<(), Stopped> {
+        let result = self.try_group(group, round, pace);
+        if result.is_err() {
+            self.log.lock().discard_cleaned(group.base_offset());
+        }
+        result
+    }
+
+    fn try_group(
+        &mut self,
+        group: &Group,
+        round: &Round,
+        pace: &mut Pace<'_>,
+    ) -> Result<(), Stopped> {
+        let mut task = Task {
+            last_dropped_marker: None,
+            last_batches: self.log.lock().last_batches_of_producers(),
+            cleaned: Cleaned::new(group, &self.view.config, self.io_buffer_bytes),
+            group,
+            round,
+        };
+        if !task.cleaned.is_unchanged() {
+            self.change(&mut task, pace)?;
+        }
+        let last = group.segments.iter().rposition(|s| !s.is_empty());
+        for (i, segment) in group.segments.iter().enumerate() {
+            let base = segment.base_offset();
+            let mut batches = Batches::new(segment, 0, base, self.io_buffer_bytes)?;
+            while let Some(batch) = batches.next(pace)? {
+                self.report.read_bytes += batch.bytes.len() as u64;
+                let is_last = Some(i) == last && batches.position() >= segment.size_bytes();
+                let must_stay = is_last || task.last_batches.contains(&batch.header);
+                match batch.header.is_control() {
+                    true => self.clean_marker(&mut task, &batches, &batch, must_stay, pace)?,
+                    false => self.clean_batch(&mut task, &batches, &batch, must_stay, pace)?,
+                }
+            }
+        }
+        let before: u64 = group.segments.iter().map(|s| s.size_bytes()).sum();
+        self.report.before_bytes += before;
+        self.report.after_bytes += task.cleaned.size_bytes();
+        if task.cleaned.is_unchanged() {
+            return Ok(());
+        }
+        self.swap(task, pace)
+    }
+
+    /// `must_stay`: the batch is the last one of its group or of its producer.
+    fn clean_batch(
+        &mut self,
+        task: &mut Task<'_>,
+        batches: &Batches,
+        batch: &Batch,
+        must_stay: bool,
+        pace: &mut Pace<'_>,
+    ) -> Result<(), Stopped> {
+        let (header, round) = (&batch.header, task.round);
+        if header.base_offset >= round.end_offset {
+            return task.cleaned.put(header, &batch.bytes, pace);
+        }
+        if self.outcomes.is_aborted(header)? && header.record_count > 0 {
+            self.report.dropped_count += u64::try_from(header.record_count).unwrap_or(0);
+            return self.drop_records(task, header, must_stay, pace);
+        }
+        let (mut keyless_count, mut has_waiting) = (0, false);
+        let selected = self.filter.select(batch, |record| {
+            let keeps = round.keeps(header, &record);
+            has_waiting |= keeps && round.waits(&record);
+            keyless_count += u64::from(!keeps && record.key.is_none());
+            keeps
+        });
+        let selected = selected.map_err(|e| bad(batches, batch, &e.to_string()))?;
+        self.report.dropped_count += u64::from(selected.dropped_count);
+        self.report.keyless_count += keyless_count;
+        let horizon = round.new_horizon(header).filter(|_| has_waiting);
+        if selected.dropped_count == 0
+            && horizon.is_none()
+            && (selected.kept_count > 0 || must_stay)
+        {
+            return task.cleaned.put(header, &batch.bytes, pace);
+        }
+        if selected.kept_count == 0 {
+            return self.drop_records(task, header, must_stay, pace);
+        }
+        self.put_selected(task, batches, batch, horizon, pace)
+    }
+
+    /// Writes the batch with the records that the filter has selected.
+    fn put_selected(
+        &mut self,
+        task: &mut Task<'_>,
+        batches: &Batches,
+        batch: &Batch,
+        horizon: Option<TimestampMs>,
+        pace: &mut Pace<'_>,
+    ) -> Result<(), Stopped> {
+        self.change(task, pace)?;
+        let rewritten = self.filter.rewrite(batch, horizon);
+        let (header, bytes) = rewritten.map_err(|e| bad(batches, batch, &e.to_string()))?;
+        task.cleaned.put(&header, bytes, pace)
+    }
+
+    fn drop_records(
+        &self,
+        task: &mut Task<'_>,
+        header: &BatchHeader,
+        must_stay: bool,
+        pace: &mut Pace<'_>,
+    ) -> Result<(), Stopped> {
+        self.change(task, pace)?;
+        if !must_stay {
+            return Ok(());
+        }
+        let (header, bytes) = empty_batch(header);
+        task.cleaned.put(&header, &bytes, pace)
+    }
+
+    /// A marker that must stay keeps its record, which has the coordinator's epoch. Kafka leaves an empty batch.
+    fn clean_marker(
+        &mut self,
+        task: &mut Task<'_>,
+        batches: &Batches,
+        batch: &Batch,
+        must_stay: bool,
+        pace: &mut Pace<'_>,
+    ) -> Result<(), Stopped> {
+        let (header, round) = (&batch.header, task.round);
+        let is_kept = header.base_offset >= round.end_offset || self.view.has_missing();
+        let fate = match batch.control_record() {
+            Ok(Some(ControlRecord::EndTxn(_))) if !is_kept => {
+                self.outcomes.on_marker(header, round.now_ms)
+            }
+            Ok(None) if !is_kept => MarkerFate::Expired,
+            _ => MarkerFate::Needed,
+        };
+        match (fate, round.new_horizon(header)) {
+            (MarkerFate::Needed, _) => {
+                let aborted = self.outcomes.aborted_by(header)?;
+                task.cleaned.aborts.extend(aborted);
+            }
+            (MarkerFate::Spent, Some(horizon)) => {
+                let selected = self.filter.select(batch, |_| true);
+                selected.map_err(|e| bad(batches, batch, &e.to_string()))?;
+                return self.put_selected(task, batches, batch, Some(horizon), pace);
+            }
+            (MarkerFate::Expired, _) if !must_stay => {
+                task.last_dropped_marker = Some(header.last_offset());
+                return self.change(task, pace);
+            }
+            (MarkerFate::Spent | MarkerFate::Expired, _) => {}
+        }
+        task.cleaned.put(header, &batch.bytes, pace)
+    }
+
+    /// Called before the first change to the group: creates the files of the new segment.
+    fn change(&self, task: &mut Task<'_>, pace: &mut Pace<'_>) -> Result<(), Stopped> {
+        if task.cleaned.files().is_some() {
+            return Ok(());
+        }
+        let base = task.group.base_offset();
+        let files = self.log.lock().create_cleaned(base);
+        task.cleaned.change(files.map_err(gone_if_offline)?, pace)
+    }
+
+    fn swap(&self, mut task: Task<'_>, pace: &mut Pace<'_>) -> Result<(), Stopped> {
+        let group = task.group;
+        let Some(newest) = group.segments.last() else {
+            return Ok(());
+        };
+        // An empty file replaces the old one too, also in a swap that the next start has to finish.
+        let has_transactions = group.segments.iter().any(|it| it.has_abort_index());
+        let create = || {
+            let log = self.log.lock();
+            log.create_cleaned_file(group.base_offset(), Kind::TransactionIndex)
+        };
+        let aborts_file = has_transactions.then(create).transpose();
+        let aborts_file = aborts_file.map_err(gone_if_offline)?;
+        let synced = (task.cleaned).finish(aborts_file.as_ref(), newest.modified_ms(), pace)?;
+        synced.map_err(|e| self.on_failed_sync(newest, e))?;
+        if let Some(offset) = task.last_dropped_marker {
+            let removed = self.log.lock().remove_snapshots_up_to(offset);
+            removed.map_err(gone_if_offline)?;
+        }
+        let committed = self.log.lock().commit_cleaned(group, has_transactions);
+        if !committed.map_err(gone_if_offline)? {
+            return Err(Stopped::Changed);
+        }
+        let synced = newest.disk().sync_dir(newest.dir());
+        synced.map_err(|e| self.on_failed_sync(newest, e))?;
+        let segment = task.cleaned.into_segment(group, newest);
+        let mut log = self.log.lock();
+        let is_swapped = log.finish_swap(group, segment, task.round.now_ms);
+        let is_swapped = is_swapped.map_err(gone_if_offline)?;
+        is_swapped.then_some(()).ok_or(Stopped::Changed)
+    }
+
+    /// A failed fsync is never repeated: it takes the directory offline, unless the file could not even be opened.
+    fn on_failed_sync(&self, segment: &Segment, error: io::Error) -> Stopped {
+        let log = self.log.lock();
+        if log.is_offline() {
+            return Stopped::Changed;
+        }
+        if is_short_of_resources(&error) {
+            return Error::io(segment.dir(), error).into();
+        }
+        let reason = format!("fsync of a compacted segment failed: {error}");
+        log.dir_state().fail(reason).into()
+    }
+}
+
+/// The state of a group while it is rewritten.
+struct Task<'a> {
+    group: &'a Group,
+    round: &'a Round,
+    last_dropped_marker: Option<Offset>,
+    last_batches: LastBatches,
+    cleaned: Cleaned,
+}
+
+/// If the log was closed or deleted, or went offline and reported that itself, this round just ends.
+fn gone_if_offline(error: Error) -> Stopped {
+    if error.is_offline() {
+        return Stopped::Changed;
+    }
+    error.into()
+}

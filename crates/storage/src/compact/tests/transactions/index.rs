@@ -1,0 +1,246 @@
+//! The index of aborted transactions: what it costs, and what happens when its files are not what they should be.
+
+use super::*;
+use crate::disk::fault::Op;
+
+/// A log with one large segment at a time.
+fn roomy() -> Bench {
+    Bench::with(LogConfig::default())
+}
+
+/// Two sealed segments and the active one, with aborts in each. One transaction reaches over all three.
+fn with_aborts() -> Bench {
+    let bench = roomy();
+    bench.transact(9, "x1");
+    for round in 0..3 {
+        bench.abort(1, "a1");
+        bench.commit(1, "b1");
+        bench.abort(2, "c1");
+        if round < 2 {
+            bench.seal();
+        }
+    }
+    bench.end(9, Outcome::Abort);
+    bench
+}
+
+const COMMITTED: &str = "b1@3 b1@9 b1@15";
+const MARKERS: [Offset; 7] = [2, 6, 8, 12, 14, 18, 19];
+
+#[test]
+fn a_fetch_names_the_aborted_transactions_that_overlap_it_and_no_others() {
+    let bench = with_aborts();
+    let named = |offset, end| {
+        let aborted = fetch(&bench.log, offset, end, 1 << 20).1.into_iter();
+        let aborted = aborted.map(|it| (it.producer_id.0, it.first_offset));
+        aborted.collect::<Vec<_>>()
+    };
+    assert_eq!(named(0, 1), [(9, 0)]);
+    assert_eq!(named(2, 5), [(1, 1), (9, 0)]);
+    assert_eq!(named(9, 12), [(2, 11), (9, 0)]);
+    assert_eq!(named(20, 20), []);
+}
+
+#[test]
+fn a_log_without_transactions_has_none_of_these_files_and_is_never_scanned() {
+    let mut bench = roomy();
+    bench.produce_as(1, 0, "a1");
+    bench.seal();
+    bench.reopen(Shutdown::Clean);
+    let reader = bench.log.lock().reader();
+    let read = reader.read(0, 1000, 1, true).unwrap();
+    assert_eq!(reader.try_aborted_cached(&read).unwrap(), []);
+    assert!(bench.paths(".txnindex").is_empty() && bench.paths("known-aborts").is_empty());
+}
+
+#[test]
+fn an_abort_makes_no_more_calls_to_the_disk_than_a_commit() {
+    let bench = roomy();
+    bench.commit(1, "a1");
+    let calls_of = |end: fn(&Bench, i64, &str)| {
+        let before = bench.disk.calls();
+        (0..100).for_each(|_| end(&bench, 1, "a1"));
+        bench.disk.calls() - before
+    };
+    assert!(calls_of(Bench::abort) <= calls_of(Bench::commit));
+}
+
+#[test]
+fn a_sound_index_is_believed_after_any_kind_of_stop() {
+    for shutdown in [Shutdown::Clean, Shutdown::Killed, Shutdown::PowerLoss] {
+        let mut bench = with_aborts();
+        if shutdown == Shutdown::PowerLoss {
+            bench.log.lock().flush().unwrap();
+            bench.disk.crash(None);
+        }
+        bench.reopen(shutdown);
+        assert_eq!(bench.indexed(), MARKERS, "{shutdown:?}");
+        let reader = bench.log.lock().reader();
+        let read = reader.read(0, 1 << 20, 20, true).unwrap();
+        assert_eq!(reader.try_aborted_cached(&read).unwrap().len(), 3);
+    }
+}
+
+#[test]
+fn files_that_are_lost_short_or_damaged_are_made_anew() {
+    type Harm = fn(&mut Vec<u8>);
+    let harms: [Option<Harm>; 5] = [
+        None,
+        Some(Vec::clear),
+        Some(|bytes| bytes.truncate(bytes.len() - 34)),
+        Some(|bytes| bytes.truncate(bytes.len() - 1)),
+        Some(|bytes| bytes[9] ^= 1),
+    ];
+    for (i, harm) in harms.into_iter().enumerate() {
+        for file in 0..4 {
+            let mut bench = with_aborts();
+            bench.log.lock().close().unwrap();
+            let path = &[bench.paths(".txnindex"), bench.paths("known-aborts")].concat()[file];
+            let mut bytes = bench.disk.contents(path).unwrap();
+            match harm {
+                None => bench.disk.remove(path).unwrap(),
+                Some(harm) => {
+                    harm(&mut bytes);
+                    bench.disk.overwrite(path, &bytes);
+                }
+            }
+            // The doubt outlives a start in which nothing is read.
+            bench.reopen(Shutdown::Killed);
+            bench.produce("d1");
+            bench.reopen(Shutdown::Clean);
+            let expected = format!("{COMMITTED} d1@20");
+            assert_eq!(bench.committed(), expected, "{i} {file}");
+            assert_eq!(bench.indexed(), MARKERS, "{i} {file}");
+        }
+    }
+}
+
+#[test]
+fn markers_that_were_copied_without_an_index_are_found_even_after_their_producers_expired() {
+    for is_compacted in [false, true] {
+        let mut bench = with_aborts();
+        bench.expire_producers();
+        bench.log.lock().close().unwrap();
+        for path in [bench.paths(".txnindex"), bench.paths("known-aborts")].concat() {
+            bench.disk.remove(&path).unwrap();
+        }
+        bench.config.compact = true;
+        bench.reopen(Shutdown::Killed);
+        // A new transaction does not make the old records trusted.
+        bench.abort(3, "e1");
+        bench.reopen(Shutdown::Clean);
+        if is_compacted {
+            bench.clean();
+        }
+        let expected = if is_compacted { "b1@15" } else { COMMITTED };
+        assert_eq!(bench.committed(), expected);
+    }
+}
+
+#[test]
+fn entries_wait_in_memory_while_the_disk_is_full() {
+    let mut bench = with_aborts();
+    let full = Fault::Error(std::io::ErrorKind::StorageFull);
+    bench.disk.plan(Some(Op::Write), 0, u64::MAX, full);
+    bench.log.lock().flush().unwrap();
+    assert_eq!(bench.indexed(), MARKERS[..4]);
+    assert_eq!(bench.committed(), COMMITTED);
+    bench.reopen(Shutdown::Clean);
+    assert_eq!(bench.committed(), COMMITTED);
+    bench.disk.heal();
+    bench.reopen(Shutdown::Clean);
+    assert_eq!(bench.committed(), COMMITTED);
+    assert_eq!(bench.indexed(), MARKERS);
+}
+
+/// 2000 aborts, which fill several blocks, within one transaction that is aborted last.
+fn with_many_aborts() -> Bench {
+    let bench = roomy();
+    bench.transact(9, "x1");
+    (0..2000).for_each(|_| bench.abort(1, "a1"));
+    bench.commit(1, "b1");
+    bench.end(9, Outcome::Abort);
+    bench
+}
+
+#[test]
+fn a_search_reads_only_the_blocks_that_overlap_it() {
+    let bench = with_many_aborts();
+    let reader = bench.log.lock().reader();
+    let read = reader.read(3990, 1 << 20, 4004, true).unwrap();
+    assert_eq!(reader.try_aborted_cached(&read).unwrap().len(), 7);
+    let read = reader.read(1001, 1, 4004, true).unwrap();
+    let cached = reader.try_aborted_cached(&read);
+    assert!(matches!(cached, Err(ReadError::WouldBlock)));
+    let calls = bench.disk.calls();
+    let aborted = reader.aborted_in(&read, &bench.log).unwrap();
+    assert!(bench.disk.calls() - calls <= 2, "one open, one read");
+    let markers: Vec<_> = aborted.iter().map(|it| it.last_offset).collect();
+    assert_eq!(markers, [1002, 4003]);
+}
+
+#[test]
+fn a_file_that_is_removed_while_the_log_is_in_use_is_made_anew() {
+    let bench = with_many_aborts();
+    bench.disk.remove(&bench.paths(".txnindex")[0]).unwrap();
+    assert_eq!(short(&consume(&bench.log, 0, 4004, 50_000)), "b1@4001");
+    assert_eq!(bench.indexed().len(), 2001);
+}
+
+#[test]
+fn a_truncation_cuts_the_index_and_opens_transactions_again() {
+    for (end, is_lost) in [(4003, false), (1025, false), (1001, false), (1001, true)] {
+        let mut bench = with_many_aborts();
+        if is_lost {
+            bench.disk.remove(&bench.paths(".txnindex")[0]).unwrap();
+        }
+        bench.log.lock().truncate_to(end).unwrap();
+        assert_eq!(bench.log.lock().last_stable_offset(end), 0);
+        bench.end(9, Outcome::Commit);
+        let expected = if end > 4001 { "x1@0 b1@4001" } else { "x1@0" };
+        for _ in 0..2 {
+            assert_eq!(short(&consume(&bench.log, 0, end, 50_000)), expected);
+            let count = usize::try_from(end / 2).unwrap().min(2000);
+            assert_eq!(bench.indexed().len(), count, "{end}");
+            bench.reopen(Shutdown::Clean);
+        }
+    }
+}
+
+#[test]
+fn a_marker_between_the_high_watermark_and_the_snapshot_still_holds_consumers_back() {
+    let mut bench = roomy();
+    bench.produce("a1");
+    bench.transact(1, "b1");
+    bench.seal();
+    bench.produce("c1");
+    bench.end(1, Outcome::Commit);
+    bench.reopen(Shutdown::Clean);
+    let mut log = bench.log.lock();
+    log.recall_markers(3);
+    assert_eq!([3, 4].map(|it| log.last_stable_offset(it)), [1, 4]);
+}
+
+#[test]
+fn deleting_records_ends_no_transaction_and_keeps_the_aborts_of_those_that_stay() {
+    let mut bench = roomy();
+    bench.transact(1, "a1");
+    bench.abort(2, "b1");
+    bench.seal();
+    bench.transact(1, "a2 a3");
+    bench.produce("c1");
+    {
+        let mut log = bench.log.lock();
+        log.increment_log_start(4).unwrap();
+        let retired = log.delete_old_segments(6, NOW_MS).unwrap();
+        log.remove_retired(retired, NOW_MS).unwrap();
+        assert_eq!(log.last_stable_offset(6), 4);
+    }
+    bench.end(1, Outcome::Abort);
+    assert_eq!(bench.committed(), "c1@5");
+    bench.reopen(Shutdown::Clean);
+    assert_eq!(
+        (bench.committed(), bench.indexed()),
+        ("c1@5".into(), vec![6])
+    );
+}

@@ -1,0 +1,116 @@
+//! Makes the index of aborted transactions anew from the log's batches, while the log is in use.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use types::Offset;
+
+use super::Log;
+use super::replay::replay;
+use crate::producers::Producers;
+use crate::segment::Segment;
+use crate::{AbortedTransaction, Error, ReadError};
+
+/// Passes without the log's lock. The second one reads what was appended during the first, so that little is left for
+/// the last one, under the lock.
+const UNLOCKED_PASS_COUNT: usize = 2;
+
+/// Scans the headers of all batches, unless the index is complete by now. Blocks for the disk.
+///
+/// # Errors
+/// [`ReadError::Changed`] if another thread is scanning, or the log was truncated or compacted meanwhile.
+pub(super) fn scan_for_aborts(log: &Mutex<Log>) -> Result<(), ReadError> {
+    let truncation_count = {
+        let mut log = log.lock();
+        let is_damaged = log.segments.iter().any(|it| it.has_damaged_aborts());
+        if log.aborts.doubted_below == 0 && !is_damaged {
+            return Ok(());
+        }
+        if std::mem::replace(&mut log.aborts.is_scanning, true) {
+            return Err(ReadError::Changed);
+        }
+        tracing::info!(partition = %log.topic_partition, "the log is scanned for aborted transactions");
+        log.truncation_count
+    };
+    let _running = Running(log);
+    let mut scanned = Scanned::default();
+    for _ in 0..UNLOCKED_PASS_COUNT {
+        let reader = log.lock().reader();
+        scanned.go_on(reader.segments(), reader.log_end_offset())?;
+    }
+    let mut log = log.lock();
+    // Retention may have taken the oldest segments. That changes no entry of the others.
+    let first = log.first_base_offset();
+    let is_replaced = |it: &Arc<Segment>| it.base_offset() >= first && it.is_changed();
+    if log.truncation_count != truncation_count
+        || log.is_offline()
+        || scanned.segments.iter().any(is_replaced)
+    {
+        return Err(ReadError::Changed);
+    }
+    scanned.go_on(&log.segments, log.log_end_offset)?;
+    log.replace_aborts(&scanned.entries);
+    Ok(())
+}
+
+/// Ends the scan in the log's state when it is dropped, also after a panic.
+struct Running<'a>(&'a Mutex<Log>);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        self.0.lock().aborts.is_scanning = false;
+    }
+}
+
+/// The result of a scan so far.
+#[derive(Default)]
+struct Scanned {
+    /// Exclusive.
+    end_offset: Offset,
+    segments: Vec<Arc<Segment>>,
+    producers: Producers,
+    entries: Vec<AbortedTransaction>,
+}
+
+impl Scanned {
+    fn go_on(&mut self, segments: &[Arc<Segment>], end_offset: Offset) -> Result<(), Error> {
+        let first = segments.partition_point(|it| it.base_offset() <= self.end_offset);
+        for segment in segments.iter().skip(first.saturating_sub(1)) {
+            let replayed = replay(
+                std::slice::from_ref(segment),
+                self.end_offset..end_offset,
+                &mut self.producers,
+                |_, entry| self.entries.push(entry),
+            );
+            if !segment.is_changed() {
+                replayed?;
+            }
+            // There may be thousands of segments, and each open file takes a descriptor.
+            if segments
+                .last()
+                .is_some_and(|last| !Arc::ptr_eq(last, segment))
+            {
+                segment.close();
+            }
+            self.segments.push(Arc::clone(segment));
+            // Only open transactions matter here, and a log may have seen millions of producers.
+            self.producers.on_high_watermark(Offset::MAX);
+            self.producers.expire(i64::MAX, 0);
+        }
+        self.end_offset = end_offset;
+        Ok(())
+    }
+}
+
+impl Log {
+    fn replace_aborts(&mut self, entries: &[AbortedTransaction]) {
+        let below = |offset| entries.partition_point(|entry| entry.last_offset < offset);
+        for (i, segment) in self.segments.iter().enumerate() {
+            let own = entries.get(below(segment.base_offset())..below(self.end_of(i)));
+            segment.replace_aborts(own.unwrap_or_default());
+        }
+        self.aborts.doubted_below = 0;
+        self.on_aborts_changed();
+        self.try_to_vouch_for_aborts(self.log_end_offset);
+    }
+}

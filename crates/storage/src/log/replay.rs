@@ -1,0 +1,50 @@
+//! Passes the batches of a log to its producers again.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use protocol::records::{Batch, ControlRecord};
+use types::Offset;
+
+use crate::producers::Producers;
+use crate::segment::Segment;
+use crate::{AbortedTransaction, Error};
+
+/// Replays the batches that have offsets in this range. Of records it reads only the headers. `on_aborted` gets each
+/// aborted transaction, with the segment of its marker.
+pub(super) fn replay(
+    segments: &[Arc<Segment>],
+    offsets: Range<Offset>,
+    producers: &mut Producers,
+    mut on_aborted: impl FnMut(&Segment, AbortedTransaction),
+) -> Result<(), Error> {
+    let first = segments.partition_point(|it| it.base_offset() <= offsets.start);
+    for segment in segments.iter().skip(first.saturating_sub(1)) {
+        if offsets.is_empty() || segment.base_offset() >= offsets.end {
+            break;
+        }
+        let mut scan = segment.scan_near(offsets.start)?;
+        while let Some(scanned) = scan.next().map_err(|stop| segment.corrupt(stop))? {
+            let header = &scanned.header;
+            if header.base_offset >= offsets.end {
+                break;
+            }
+            if header.next_offset() <= offsets.start {
+                continue;
+            }
+            if !header.is_control() {
+                producers.on_batch(header, header.max_timestamp);
+                continue;
+            }
+            let bytes = scan.read_batch(&scanned);
+            let bytes = bytes.map_err(|e| segment.corrupt(e.into()))?;
+            let record = Batch::parse(&bytes).and_then(|batch| batch.control_record());
+            if let Ok(Some(ControlRecord::EndTxn(marker))) = record
+                && let Some(entry) = producers.on_marker(header, marker, header.max_timestamp)
+            {
+                on_aborted(segment, entry);
+            }
+        }
+    }
+    Ok(())
+}
