@@ -1,4 +1,4 @@
-//! `DescribeProducers`: which idempotent producers a partition remembers (KIP-664).
+//! `DescribeProducers`: which producers a partition remembers, and where their open transactions begin (KIP-664).
 
 use metadata::MetadataImage;
 use net::server::Reply;

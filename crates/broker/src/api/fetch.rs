@@ -1,4 +1,5 @@
-//! `Fetch` (1): records up to the high watermark, or a wait for them.
+//! `Fetch` (1): records up to the high watermark, or up to the last stable offset for `read_committed`; or a wait for
+//! them.
 //!
 //! ```text
 //! request ─► session: what to read ─► round over the partitions ─┬─ enough, error, no wait ─► answer
@@ -10,6 +11,7 @@
 mod answer;
 mod nearest;
 mod poll;
+mod read;
 mod round;
 
 use std::time::Duration;

@@ -92,6 +92,7 @@ struct Search {
     sought: Sought,
     /// End (exclusive) of what the asker may see.
     up_to: Offset,
+    high_watermark: Offset,
     /// The code while the end of what may be seen is not known.
     unless_known: Option<ErrorCode>,
     partition: Arc<Partition>,
@@ -141,7 +142,11 @@ impl Search {
 
     fn look(&self, reader: &LogReader) -> Result<Option<TimestampOffset>, ReadError> {
         match self.sought {
-            Sought::MaxTimestamp => reader.max_timestamp_offset(self.up_to),
+            // As in Kafka, there is none for `read_committed` while that record is not stable.
+            Sought::MaxTimestamp => {
+                let found = reader.max_timestamp_offset(self.high_watermark)?;
+                Ok(found.filter(|it| it.offset < self.up_to))
+            }
             Sought::At(timestamp) => reader.offset_for_timestamp(timestamp, self.up_to),
         }
     }
@@ -233,6 +238,7 @@ impl Asker<'_> {
         searches.push(Search {
             place,
             up_to: self.end_of(&readable),
+            high_watermark: readable.high_watermark,
             reader: readable.reader,
             sought,
             unless_known,

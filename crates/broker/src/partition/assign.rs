@@ -179,6 +179,7 @@ impl State {
         self.health.stands_aside = false;
         self.is_isr_queued = false;
         self.watchers.wake_all();
+        self.stable_watchers.wake_all();
         self.deletions.wake_all();
         if !leads_on {
             if let Some(listener) = self.listener.take() {

@@ -79,6 +79,13 @@ impl Partition {
         self.look(&state, LeaderEpoch::NONE).ok()
     }
 
+    /// End (exclusive) of what `read_committed` consumers may read here, leader or not. `None` where
+    /// [`inspect`](Self::inspect) has nothing.
+    #[cfg_attr(not(test), allow(dead_code, reason = "for metrics"))]
+    pub(crate) fn last_stable_offset(&self) -> Option<Offset> {
+        Some(self.inspect()?.last_stable_offset)
+    }
+
     /// In-sync followers that are known to have everything below `offset`, with their log end offsets.
     /// Empty where this broker does not lead.
     pub(crate) fn followers_with(&self, offset: Offset) -> Vec<(NodeId, Offset)> {
@@ -152,23 +159,42 @@ impl Partition {
         seen_high_watermark: Offset,
     ) -> bool {
         let mut state = self.state.lock();
-        let replica = &state.replica;
-        let is_unchanged = !matches!(replica.role(), Role::Stopped(_))
-            && replica.leader_epoch() == leader_epoch
-            && replica.high_watermark() == seen_high_watermark;
+        let is_unchanged =
+            state.serves_in(leader_epoch) && state.replica.high_watermark() == seen_high_watermark;
         if is_unchanged {
             state.watchers.add(Arc::clone(wait));
         }
         is_unchanged
     }
 
+    /// The same for a `read_committed` fetch, which has seen this last stable offset.
+    pub(crate) fn watch_stable(
+        &self,
+        wait: &Arc<FetchWait>,
+        leader_epoch: LeaderEpoch,
+        seen_offset: Offset,
+    ) -> bool {
+        let mut state = self.state.lock();
+        let high_watermark = state.replica.high_watermark();
+        state.serves_in(leader_epoch)
+            && !state.is_cutting
+            && state.stable_watchers.add(wait, seen_offset, high_watermark)
+    }
+
     /// The fetch goes on.
     pub(crate) fn unwatch(&self, wait: &Arc<FetchWait>) {
-        self.state.lock().watchers.remove(wait);
+        let mut state = self.state.lock();
+        state.watchers.remove(wait);
+        state.stable_watchers.remove(wait);
     }
 }
 
 impl State {
+    fn serves_in(&self, leader_epoch: LeaderEpoch) -> bool {
+        !matches!(self.replica.role(), Role::Stopped(_))
+            && self.replica.leader_epoch() == leader_epoch
+    }
+
     /// The leader's view, or why this broker does not answer for the partition.
     pub(super) fn leader(&self) -> Result<&Leader, Denied> {
         match self.replica.role() {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use replication::{Progress, Role};
 use storage::LogReader;
-use types::{NodeId, Offset};
+use types::{NodeId, Offset, TimestampMs};
 
 use super::Partition;
 use crate::measured::traffic::Traffic;
@@ -28,6 +28,11 @@ pub(crate) struct LogFigures {
     pub(crate) start_offset: Offset,
     /// Exclusive.
     pub(crate) end_offset: Offset,
+    #[cfg_attr(not(test), allow(dead_code, reason = "for metrics"))]
+    pub(crate) last_stable_offset: Offset,
+    /// When the oldest open transaction began.
+    #[cfg_attr(not(test), allow(dead_code, reason = "for metrics"))]
+    pub(crate) oldest_transaction_ms: Option<TimestampMs>,
 }
 
 impl Partition {
@@ -69,13 +74,16 @@ impl Partition {
         ))
     }
 
-    /// `None` if the lock is not free in time.
+    /// `None` if the locks are not free in time.
     pub(crate) fn log_figures(&self) -> Option<LogFigures> {
+        let high_watermark = (self.state.try_lock_for(LOCK_WAIT_MAX)?.replica).high_watermark();
         let log = self.log.try_lock_for(LOCK_WAIT_MAX)?;
         Some(LogFigures {
             size_bytes: log.size_bytes(),
             start_offset: log.log_start_offset(),
             end_offset: log.log_end_offset(),
+            last_stable_offset: log.last_stable_offset(high_watermark),
+            oldest_transaction_ms: log.oldest_transaction_ms(),
         })
     }
 }

@@ -223,7 +223,8 @@ impl State {
             .on_offsets(session, offsets, log_end_offset)
             .map_err(FollowFailure::Refused)?;
         if let Some(moved) = moved {
-            self.watchers.on_readable(moved.is_everything);
+            let bytes = self.watchers.on_readable(moved.is_everything);
+            (self.stable_watchers).on_high_watermark_of(log, moved.high_watermark, bytes);
         }
         if start > log.log_start_offset() {
             log.increment_log_start(start).map_err(storage_failure)?;
@@ -342,6 +343,7 @@ impl Partition {
                 true => log.recovery_point(),
                 false => log.log_end_offset(),
             };
+            log.recall_markers(high_watermark.min(end));
             (result, end)
         };
         let result = result

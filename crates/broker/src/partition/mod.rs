@@ -29,6 +29,7 @@ mod health;
 mod leader;
 mod produce;
 mod settings;
+mod stable;
 mod streams;
 pub(crate) mod sync_queue;
 mod tail;
@@ -45,6 +46,7 @@ use storage::{Log, SharedLog};
 use types::{LeaderEpoch, Offset, TopicId, TopicPartition};
 
 use disk_work::{KeptStart, Syncs};
+use stable::StableWatchers;
 use streams::Wakes;
 use tail::Tail;
 use waits::{AckQueue, AckWait, Deletions, Watchers};
@@ -104,6 +106,7 @@ struct State {
     acks: AckQueue,
     syncs: Syncs,
     watchers: Watchers,
+    stable_watchers: StableWatchers,
     deletions: Deletions,
     kept_start: KeptStart,
     /// It is among those whose ISR is to be looked at.
@@ -143,8 +146,10 @@ impl Partition {
         shared: Shared,
     ) -> Self {
         let (start, end) = {
-            let log = log.lock();
-            (log.log_start_offset(), log.log_end_offset())
+            let mut log = log.lock();
+            let (start, end) = (log.log_start_offset(), log.log_end_offset());
+            log.recall_markers(high_watermark.clamp(start, end));
+            (start, end)
         };
         let key = (topic_id, topic_partition.partition);
         let high_watermark = high_watermark.clamp(start, end);
@@ -155,6 +160,7 @@ impl Partition {
             acks: AckQueue::default(),
             syncs: Syncs::new(settings.sync),
             watchers: Watchers::default(),
+            stable_watchers: StableWatchers::new(Arc::clone(&log)),
             deletions: Deletions::default(),
             kept_start: KeptStart::new(start),
             is_isr_queued: false,
@@ -220,7 +226,8 @@ impl State {
             ..Effects::default()
         };
         if let Some(moved) = moved {
-            self.watchers.on_readable(moved.is_everything);
+            let bytes = self.watchers.on_readable(moved.is_everything);
+            (self.stable_watchers).on_high_watermark(moved.high_watermark, bytes);
             effects.waits = self.acks.take_up_to(moved.high_watermark);
             effects.listener = self.listener.clone();
             effects.high_watermark = moved.high_watermark;

@@ -89,7 +89,16 @@ impl Partition {
 
     /// Fetches that wait here.
     pub(crate) fn watcher_count(&self) -> usize {
-        self.state.lock().watchers.len()
+        let state = self.state.lock();
+        state.watchers.len() + state.stable_watchers.len()
+    }
+
+    /// Appends a batch of a transaction, or a marker, without a coordinator.
+    pub(crate) fn append_unchecked(&self, bytes: &Bytes) {
+        let origin = storage::Origin::Producer(storage::Admission::Unchecked);
+        let batch = storage::ValidatedBatch::new(bytes).expect("one batch");
+        let appended = self.append_batch(&batch.with_origin(origin), false, LeaderEpoch::NONE);
+        appended.expect("appended");
     }
 }
 

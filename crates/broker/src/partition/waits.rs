@@ -248,8 +248,8 @@ impl Watchers {
     }
 
     /// The high watermark moved, to the log's end or not. Which of the bytes became readable is not known
-    /// in between, so they all count, and count again: too early is better than too late.
-    pub(super) fn on_readable(&mut self, is_everything: bool) {
+    /// in between, so they all count, and count again: too early is better than too late. Returns them.
+    pub(super) fn on_readable(&mut self, is_everything: bool) -> usize {
         let bytes = self.unread_bytes.max(1);
         if is_everything {
             self.unread_bytes = 0;
@@ -257,6 +257,7 @@ impl Watchers {
         for wait in &self.waits {
             wait.on_bytes(bytes);
         }
+        bytes
     }
 
     pub(super) fn wake_all(&self) {

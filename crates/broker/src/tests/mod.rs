@@ -23,6 +23,7 @@ mod offline_log;
 mod offsets;
 mod pair;
 mod produce;
+mod read_committed;
 mod replicas;
 mod settings;
 mod who_leads;

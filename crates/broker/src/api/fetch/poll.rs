@@ -9,7 +9,8 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::answer;
-use super::round::{Cold, Reading, Round, Seen, Terms};
+use super::read::Reading;
+use super::round::{Cold, Round, Seen, Terms};
 use crate::api::Responder;
 use crate::api::hints::Hints;
 use crate::background::timers::Deadline;
@@ -118,7 +119,7 @@ impl Fetch {
         loop {
             let missing_bytes = self.min_bytes.saturating_sub(record_bytes);
             let (wait, woken) = FetchWait::new(missing_bytes);
-            let watching = Watching::begin(seen, wait);
+            let watching = Watching::begin(seen, wait, self.terms.is_committed_only);
             let left = self.due.saturating_duration_since(Instant::now());
             let deadline = Deadline::new(&self.state.timers, left, watching.wait.clone());
             // The sender lives as long as `watching`.
@@ -161,11 +162,13 @@ struct Watching {
 
 impl Watching {
     /// Begins where the round left off; a partition that has moved on since wakes the wait at once.
-    fn begin(mut seen: Vec<Seen>, wait: Arc<FetchWait>) -> Self {
+    fn begin(mut seen: Vec<Seen>, wait: Arc<FetchWait>, is_committed_only: bool) -> Self {
         seen.retain(|one| {
-            let is_watched = one
-                .partition
-                .watch(&wait, one.leader_epoch, one.high_watermark);
+            let (partition, epoch) = (&one.partition, one.leader_epoch);
+            let is_watched = match is_committed_only {
+                true => partition.watch_stable(&wait, epoch, one.up_to),
+                false => partition.watch(&wait, epoch, one.up_to),
+            };
             if !is_watched {
                 wait.wake();
             }

@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 
-use protocol::messages::fetch::{EpochEndOffset, LeaderIdAndEpoch, PartitionData};
+use protocol::messages::fetch::{
+    AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData,
+};
 use protocol::{ApiKey, RecordSet, Str};
 use security::acl::{Operation, ResourceKind};
-use storage::{LogReader, ReadError, ReadResult};
+use storage::{LogReader, ReadError};
 use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset};
 
 use super::nearest;
+use super::read::{Read, Reading};
 use crate::access::Asker;
 use crate::api::hints::Hints;
 use crate::api::lookup::{self, TopicRef};
@@ -43,15 +46,6 @@ pub(super) struct Terms {
     pub(super) asker: Option<Asker>,
 }
 
-/// How records may be read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reading {
-    /// Only what is in memory.
-    Cached,
-    /// Waiting for the disk if need be.
-    Blocking,
-}
-
 /// Something was not in memory: look again where waiting is allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Cold;
@@ -61,7 +55,8 @@ pub(super) struct Cold;
 pub(super) struct Seen {
     pub(super) partition: Arc<Partition>,
     pub(super) leader_epoch: LeaderEpoch,
-    pub(super) high_watermark: Offset,
+    /// End (exclusive) of what the reader may see.
+    pub(super) up_to: Offset,
     pub(super) is_leader: bool,
     /// More can be read than the limits, or the end of a segment, let it return.
     pub(super) has_more: bool,
@@ -191,7 +186,7 @@ impl Look<'_> {
         let readable = readable.map_err(lookup::code_of)?;
         let mut seen = Seen {
             leader_epoch: readable.leader_epoch,
-            high_watermark: readable.high_watermark,
+            up_to: self.up_to(&readable),
             is_leader: readable.is_leader,
             has_more: false,
             record_bytes: 0,
@@ -201,7 +196,7 @@ impl Look<'_> {
             high_watermark: readable.high_watermark,
             last_stable_offset: readable.last_stable_offset,
             log_start_offset: readable.log_start_offset,
-            aborted_transactions: self.terms.is_committed_only.then(Vec::new),
+            aborted_transactions: None,
             records: Some(RecordSet::new()),
             preferred_read_replica: -1,
             ..PartitionData::default()
@@ -219,10 +214,12 @@ impl Look<'_> {
         let read = Read {
             offset: interest.fetch_offset,
             max_bytes: max_bytes.min(partition_bytes),
-            up_to: self.up_to(&readable),
+            up_to: seen.up_to,
             is_first,
+            is_committed_only: self.terms.is_committed_only,
         };
-        let (records, next_offset) = self.read(&readable.reader, read, &seen.partition)?;
+        let (records, next_offset, aborted) = self.read(&readable.reader, read, &seen.partition)?;
+        answer.aborted_transactions = read.is_committed_only.then_some(aborted);
         // What does not fit behind other partitions' records comes first the next time.
         seen.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
         seen.record_bytes = records.len();
@@ -323,24 +320,20 @@ impl Look<'_> {
         }
     }
 
-    /// The records, and where to go on reading.
+    /// The records, where to go on reading, and the aborted transactions among them if the reader asks for those.
     fn read(
         self,
         reader: &LogReader,
         read: Read,
         partition: &Partition,
-    ) -> Result<(RecordSet, Offset), Refusal> {
+    ) -> Result<(RecordSet, Offset, Vec<AbortedTransaction>), Refusal> {
         if read.offset >= read.up_to || (read.max_bytes == 0 && !read.is_first) {
-            return Ok((RecordSet::new(), read.offset));
+            return Ok((RecordSet::new(), read.offset, Vec::new()));
         }
-        let result = match self.reading {
-            Reading::Cached => read.cached(reader),
-            Reading::Blocking => read.blocking(reader),
-        };
-        match result {
-            Ok(result) => {
+        match read.run(reader, partition, self.reading) {
+            Ok((result, aborted)) => {
                 let records = self.state.response_budget.charge(result.bytes);
-                Ok((records, result.next_offset))
+                Ok((records, result.next_offset, aborted))
             }
             Err(ReadError::WouldBlock) => Err(Refusal::Cold),
             Err(ReadError::OffsetOutOfRange { .. }) => Err(self.out_of_range().into()),
@@ -355,25 +348,6 @@ impl Look<'_> {
                 })
             }
         }
-    }
-}
-
-#[derive(Clone, Copy)]
-struct Read {
-    offset: Offset,
-    max_bytes: usize,
-    up_to: Offset,
-    /// Nothing was read for this response yet: one batch comes whatever its size.
-    is_first: bool,
-}
-
-impl Read {
-    fn cached(self, reader: &LogReader) -> Result<ReadResult, ReadError> {
-        reader.try_read_cached(self.offset, self.max_bytes, self.up_to, self.is_first)
-    }
-
-    fn blocking(self, reader: &LogReader) -> Result<ReadResult, ReadError> {
-        reader.read(self.offset, self.max_bytes, self.up_to, self.is_first)
     }
 }
 
@@ -397,8 +371,16 @@ fn failed(
         }
         code => code,
     };
+    // As in Kafka: an empty list where the partition was not even looked for, else none.
+    let is_unknown = matches!(
+        code,
+        ErrorCode::TopicAuthorizationFailed
+            | ErrorCode::UnknownTopicId
+            | ErrorCode::UnknownTopicOrPartition
+    );
     let mut answer = PartitionData {
         error_code: code.to_wire(),
+        aborted_transactions: is_unknown.then(Vec::new),
         high_watermark: UNKNOWN_OFFSET,
         last_stable_offset: UNKNOWN_OFFSET,
         log_start_offset: UNKNOWN_OFFSET,

@@ -1,0 +1,55 @@
+//! Reads one partition's records for a fetch, and the aborted transactions among them.
+
+use protocol::messages::fetch::AbortedTransaction;
+use storage::{LogReader, ReadError, ReadResult};
+use types::Offset;
+
+use crate::partition::Partition;
+
+/// How records may be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reading {
+    /// Only what is in memory.
+    Cached,
+    /// Waiting for the disk if need be.
+    Blocking,
+}
+
+/// What is to be read.
+#[derive(Clone, Copy)]
+pub(super) struct Read {
+    pub(super) offset: Offset,
+    pub(super) max_bytes: usize,
+    /// Exclusive.
+    pub(super) up_to: Offset,
+    /// Nothing was read for this response yet: one batch comes whatever its size.
+    pub(super) is_first: bool,
+    /// `read_committed`: the consumer leaves out the records of the transactions that are named.
+    pub(super) is_committed_only: bool,
+}
+
+impl Read {
+    /// `reader` is one of the partition's log.
+    pub(super) fn run(
+        self,
+        reader: &LogReader,
+        partition: &Partition,
+        reading: Reading,
+    ) -> Result<(ReadResult, Vec<AbortedTransaction>), ReadError> {
+        let (offset, max_bytes, up_to) = (self.offset, self.max_bytes, self.up_to);
+        let read = match reading {
+            Reading::Cached => reader.try_read_cached(offset, max_bytes, up_to, self.is_first)?,
+            Reading::Blocking => reader.read(offset, max_bytes, up_to, self.is_first)?,
+        };
+        let aborted = match reading {
+            _ if !self.is_committed_only => Vec::new(),
+            Reading::Cached => reader.try_aborted_cached(&read)?,
+            Reading::Blocking => reader.aborted_in(&read, partition.log())?,
+        };
+        let aborted = aborted.into_iter().map(|it| AbortedTransaction {
+            producer_id: it.producer_id.0,
+            first_offset: it.first_offset,
+        });
+        Ok((read, aborted.collect()))
+    }
+}
