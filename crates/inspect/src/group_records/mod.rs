@@ -1,4 +1,4 @@
-//! The records of `__consumer_offsets` in words.
+//! The records of `__consumer_offsets`, and those of `__transaction_state`, in words.
 //!
 //! A key begins with the number of its type, a value with that of its version. The bytes come from a
 //! disk or a broker and may be anything: what cannot be read is told, never guessed.
@@ -6,6 +6,7 @@
 mod classic;
 mod consumer;
 mod time;
+mod transaction;
 
 use bytes::Bytes;
 use protocol::Message;
@@ -23,6 +24,7 @@ use protocol::wire::Reader;
 use serde_json::{Map, Value, json};
 
 use time::time;
+pub use transaction::decode_transaction;
 
 /// The topic in which coordinators store groups.
 pub const TOPIC: &str = "__consumer_offsets";

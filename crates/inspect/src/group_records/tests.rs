@@ -72,6 +72,24 @@ fn parts_of_a_consumer_group_are_read() {
 }
 
 #[test]
+fn a_transaction_is_read() {
+    // Put together by the schema: id `tx`; version 0, producer 7, epoch 2, 60 s, ongoing, partition 3 of `t`, two times.
+    let key = bytes("000000027478");
+    let value = bytes(concat!(
+        "0000000000000000000700020000ea6001",
+        "000000010001740000000100000003",
+        "000001a203af7e2c000001a203af7e2c"
+    ));
+    let read = decode_transaction(&key, Some(&value)).expect("it can be read");
+    let read = read.expect("its type is known");
+    assert_eq!(key_text(&read.key), "Transaction transactionalId=tx");
+    let text = value_text(&read.value);
+    let start = r#"state=Ongoing producerId=7 producerEpoch=2 partitions=["t-3"] timeoutMs=60000"#;
+    assert!(text.starts_with(start), "{text}");
+    assert!(decode_transaction(&key, Some(&value.slice(..20))).is_err());
+}
+
+#[test]
 fn what_is_unknown_or_damaged_is_told_and_never_guessed() {
     assert_eq!(decode(&bytes("0063"), None), Ok(None));
     assert!(decode(&bytes("00"), None).is_err());

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use protocol::records::{Batch, BatchHeader, ControlRecord, Record, TimestampType};
+use protocol::records::{Batch, BatchHeader, ControlRecord, EndTxnMarker, Record, TimestampType};
 use serde_json::{Value, json};
 
 use super::dump_segment::{Placed, Segment};
-use super::events;
+use super::{dump_aborts, events};
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
@@ -20,20 +20,24 @@ const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Show the batches of segment files, without a broker.
 #[derive(Debug, Args)]
 pub(crate) struct DumpLog {
-    /// Segment files: 00000000000000000000.log
+    /// Segment files: 00000000000000000000.log. Or .txnindex files, for their aborted transactions
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// The records of each batch, too
     #[arg(long, visible_alias = "print-data-log")]
     records: bool,
-    /// What the records mean: offsets, for those of `__consumer_offsets`. Shows them as --records does
+    /// What the records mean: offsets, for those of `__consumer_offsets`; transactions, for those of
+    /// `__transaction_state`. Shows them as --records does
     #[arg(long, value_enum, value_name = "WHAT")]
-    decode: Option<group_records::Decode>,
+    decode: Option<Decode>,
     /// Kafka's --decode offsets
     #[arg(long, hide = true)]
     offsets_decoder: bool,
+    /// Kafka's --decode transactions
+    #[arg(long, hide = true)]
+    transaction_log_decoder: bool,
     /// The records alone, one a line, as `kcli produce --json-lines` reads them
-    #[arg(long, conflicts_with_all = ["records", "decode", "offsets_decoder"])]
+    #[arg(long, conflicts_with_all = ["records", "decode", "offsets_decoder", "transaction_log_decoder"])]
     events: bool,
     /// Compare checksums, and read every record even if it is not shown
     #[arg(long)]
@@ -43,10 +47,29 @@ pub(crate) struct DumpLog {
     max_batches: Option<usize>,
 }
 
+/// The values of `--decode`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Decode {
+    /// Committed offsets and groups.
+    #[value(alias = "groups")]
+    Offsets,
+    /// The states of transactions.
+    Transactions,
+}
+
 /// Shows them.
 pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
     if dump.events {
         return events::print(&dump.files);
+    }
+    if dump.files.iter().any(|path| dump_aborts::is_index(path)) {
+        if !dump.files.iter().all(|path| dump_aborts::is_index(path)) {
+            return Err(Failure::usage(
+                "name either segment files or .txnindex files",
+            ));
+        }
+        let count_max = dump.max_batches.unwrap_or(usize::MAX);
+        return report(&dump_aborts::print(&dump.files, count_max, context)?);
     }
     // With JSON lines, batches are printed in pieces instead of collecting a large log in memory.
     let piece_max = match context.output.format {
@@ -79,7 +102,11 @@ pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
         }
     }
     printed.print(context)?;
-    for trouble in &troubles {
+    report(&troubles)
+}
+
+fn report(troubles: &[String]) -> Result {
+    for trouble in troubles {
         note(&format!("error: {trouble}"));
     }
     match troubles.is_empty() {
@@ -89,12 +116,14 @@ pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
 }
 
 impl DumpLog {
-    fn is_decoded(&self) -> bool {
-        self.decode.is_some() || self.offsets_decoder
+    fn decoding(&self) -> Option<Decode> {
+        let transactions = self.transaction_log_decoder.then_some(Decode::Transactions);
+        let offsets = self.offsets_decoder.then_some(Decode::Offsets);
+        self.decode.or(offsets).or(transactions)
     }
 
     fn has_records(&self) -> bool {
-        self.records || self.is_decoded()
+        self.records || self.decoding().is_some()
     }
 
     fn read(&self, placed: Placed, file: &Arc<str>) -> Dumped {
@@ -117,10 +146,12 @@ impl DumpLog {
             }
         }
         let records = self.has_records().then(|| {
-            let is_decoded = self.is_decoded() && !batch.header.is_control();
+            let decoding = self.decoding().filter(|_| !batch.header.is_control());
             let dumped = records.iter().map(|record| {
                 let mut dumped = DumpedRecord::new(batch, record, file);
-                if is_decoded && let Err(error) = dumped.decode(record) {
+                if let Some(what) = decoding
+                    && let Err(error) = dumped.decode(what, record)
+                {
                     let offset = dumped.offset;
                     trouble.get_or_insert(format!("record at offset {offset}: {error}"));
                 }
@@ -156,6 +187,8 @@ struct DumpedRecord {
     key: Value,
     value: Value,
     headers: Vec<Value>,
+    /// What tables show instead of the bytes of a transaction's marker.
+    marker: Option<String>,
 }
 
 /// The fields of a batch.
@@ -194,6 +227,9 @@ fn batches() -> Rows<'static, Dumped> {
         .json_only("isTransactional", |it| fact(header(it).is_transactional()))
         .json_only("isControl", |it| fact(header(it).is_control()))
         .text("CONTROL", "control", |it| fact(control(&it.placed.batch)))
+        .json_only("coordinatorEpoch", |it| {
+            fact(marker(&it.placed.batch).map(|marker| marker.coordinator_epoch))
+        })
         .json_only("crc", |it| fact(header(it).crc))
         .text("CRC", "isCrcValid", |it| {
             fact(it.is_crc_valid).shown(if it.is_crc_valid { "ok" } else { "WRONG" })
@@ -206,11 +242,13 @@ fn records() -> Rows<'static, DumpedRecord> {
     Rows::new(|it: &DumpedRecord| it.offset.to_string())
         .number("OFFSET", "offset", |it| fact(it.offset))
         .text("TIMESTAMP", "timestamp", |it| timestamp(it.timestamp))
-        .text("KEY", "key", |it| {
-            fact(&it.key).shown(group_records::key_text(&it.key))
+        .text("KEY", "key", |it| match it.marker {
+            Some(_) => fact(&it.key).shown("Marker"),
+            None => fact(&it.key).shown(group_records::key_text(&it.key)),
         })
         .text("VALUE", "value", |it| {
-            fact(&it.value).shown(group_records::value_text(&it.value))
+            let text = it.marker.clone();
+            fact(&it.value).shown(text.unwrap_or_else(|| group_records::value_text(&it.value)))
         })
         .wide("HEADERS", "headers", |it| {
             let headers = Value::from(it.headers.clone());
@@ -293,6 +331,13 @@ fn control(batch: &Batch) -> Option<String> {
     }
 }
 
+fn marker(batch: &Batch) -> Option<EndTxnMarker> {
+    match batch.control_record().ok()?? {
+        ControlRecord::EndTxn(marker) => Some(marker),
+        ControlRecord::Other { .. } => None,
+    }
+}
+
 pub(super) fn read_records(batch: &Batch) -> Result<Vec<Record>, String> {
     let records = batch
         .records(DECOMPRESSED_BYTES_MAX)
@@ -316,13 +361,23 @@ impl DumpedRecord {
             key: text(record.key.as_ref()),
             value: text(record.value.as_ref()),
             headers: headers.collect(),
+            marker: marker(batch).map(|marker| {
+                let (id, epoch) = (batch.header.producer_id, batch.header.producer_epoch);
+                let outcome = control(batch).unwrap_or_default();
+                let coordinator_epoch = marker.coordinator_epoch;
+                format!("{outcome} producerId={id} producerEpoch={epoch} coordinatorEpoch={coordinator_epoch}")
+            }),
         }
     }
 
     /// Replaces key and value by their decoded form. Records of unknown types keep their bytes.
-    fn decode(&mut self, record: &Record) -> Result<(), String> {
+    fn decode(&mut self, what: Decode, record: &Record) -> Result<(), String> {
         let key = record.key.as_ref().ok_or("it has no key")?;
-        if let Some(decoded) = group_records::decode(key, record.value.as_ref())? {
+        let decode = match what {
+            Decode::Offsets => group_records::decode,
+            Decode::Transactions => inspect::group_records::decode_transaction,
+        };
+        if let Some(decoded) = decode(key, record.value.as_ref())? {
             self.key = decoded.key;
             self.value = decoded.value;
         }

@@ -2,6 +2,7 @@
 
 mod api_versions;
 mod bundle;
+mod dump_aborts;
 mod dump_log;
 mod dump_segment;
 mod error;

@@ -40,3 +40,23 @@ pub(crate) fn dump_log_reads_the_brokers_segments(cluster: &Cluster) {
     let stderr = kcli(cluster, ["debug", "dump-log", &damaged, "--verify"]).fails(1);
     assert!(stderr.contains("batch at offset 2: crc"), "{stderr}");
 }
+
+pub(crate) fn dump_log_shows_markers_and_aborted_transactions(cluster: &Cluster) {
+    // A segment that Kafka 4.3.1 wrote.
+    let segment = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../storage/tests/golden/kafka-4.3.1/golden-0/00000000000000000025"
+    );
+    let (log, index) = (format!("{segment}.log"), format!("{segment}.txnindex"));
+    let dump = |words: &[&str]| kcli(cluster, ["debug", "dump-log"].iter().chain(words).copied());
+    let batches = dump(&[&log, "-o", "json"]).json();
+    let mut batches = batches.as_array().expect("a list").iter();
+    let marker = batches.find(|it| it["control"] == "ABORT").expect("one");
+    assert!(marker["coordinatorEpoch"].is_i64(), "{marker}");
+    let aborted = dump(&[&index, "-o", "json"]).json();
+    assert_eq!(aborted[0]["lastOffset"], marker["baseOffset"]);
+    assert_eq!(aborted[0]["producerId"], marker["producerId"]);
+    let table = dump(&[&log, "--records"]).ok();
+    assert!(table.contains("ABORT producerId="), "{table}");
+    dump(&[&log, &index]).fails(2);
+}

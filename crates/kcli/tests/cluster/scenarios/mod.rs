@@ -180,6 +180,7 @@ scenarios! {
     }
     files::{
         dump_log_reads_the_brokers_segments,
+        dump_log_shows_markers_and_aborted_transactions,
     }
     groups::{
         a_group_is_sent_where_a_word_says,
