@@ -55,4 +55,4 @@ pub use log::{
     take_stock,
 };
 pub use producers::{AbortedTransaction, Admission, Origin, ProducerDescription, Standing};
-pub use segment::aborts::decode_aborts;
+pub use segment::abort_index::decode_aborts;

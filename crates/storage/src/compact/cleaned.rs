@@ -10,7 +10,7 @@ use super::pace::{Pace, Stopped};
 use crate::disk::{DiskFile, write_all_at};
 use crate::files::names::Kind;
 use crate::log::{CleanedFiles, Group};
-use crate::segment::aborts::encode_aborts;
+use crate::segment::abort_index::encode_aborts;
 use crate::segment::index::Entry;
 use crate::segment::{BuiltIndexes, IndexBuilder, Indexes, Segment};
 use crate::{AbortedTransaction, Error, LogConfig, room};

@@ -24,23 +24,8 @@ use super::known_aborts::{KnownAborts, NAME};
 use super::listing::Listing;
 use crate::files::SMALL_FILE_BYTES_MAX;
 use crate::files::names::Kind;
-use crate::segment::Segment;
-use crate::segment::aborts::Tally;
+use crate::segment::abort_index::Tally;
 use crate::{AbortedTransaction, Error};
-
-/// The state of a log's index of aborted transactions.
-#[derive(Debug, Default)]
-pub(super) struct Aborts {
-    /// Whether the log is known to have had a transaction. Other logs have none of these files.
-    pub(super) is_kept: bool,
-    /// Aborts with their marker below this offset may lack their entry.
-    pub(super) doubted_below: Offset,
-    /// The segments with an index, by base offset, so that a search passes no others. Shared with readers.
-    pub(super) segments: Option<Arc<[Arc<Segment>]>>,
-    /// Whether a file may differ from its index.
-    has_unwritten: bool,
-    pub(super) is_scanning: bool,
-}
 
 impl Log {
     /// Reads the entries below `replay_from`, where the replay of the producers begins and makes the others anew.

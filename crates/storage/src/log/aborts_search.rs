@@ -90,8 +90,10 @@ pub(crate) fn aborted_for_cleaning(
     end: Offset,
 ) -> Result<Vec<AbortedTransaction>, ReadError> {
     let search = || {
-        let reader = log.lock().reader_for_cleaning();
-        let reader = reader.ok_or(Unanswered::Read(ReadError::Changed))?;
+        let reader = match log.lock() {
+            log if log.is_cleaning_outdated() => return Err(Unanswered::Read(ReadError::Changed)),
+            log => log.reader(),
+        };
         reader.search_aborted(from, end, Mode::Blocking)
     };
     let mut found = search();

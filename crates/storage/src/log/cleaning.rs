@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs};
 
-use super::{Log, LogReader};
+use super::Log;
 use crate::producers::LastBatches;
 use crate::segment::Segment;
 use crate::{Error, LogConfig};
@@ -148,16 +148,16 @@ impl Log {
         Some(view)
     }
 
-    /// A reader, unless the log was truncated since the compaction began.
-    pub(super) fn reader_for_cleaning(&self) -> Option<LogReader> {
-        (self.cleaning.began_after == self.truncation_count).then(|| self.reader())
+    /// Whether the log was truncated since the compaction began.
+    pub(super) fn is_cleaning_outdated(&self) -> bool {
+        self.cleaning.began_after != self.truncation_count
     }
 
     /// Ends a compaction. `clean_offset` is its new end; `None` if it ended early. It is ignored if the log was
     /// truncated meanwhile, because later records at the same offsets were not compacted.
     pub(crate) fn end_cleaning(&mut self, clean_offset: Option<Offset>) {
         self.cleaning.is_running = false;
-        if clean_offset.is_some() && self.cleaning.began_after == self.truncation_count {
+        if clean_offset.is_some() && !self.is_cleaning_outdated() {
             self.cleaning.clean_offset = clean_offset;
         }
     }

@@ -13,7 +13,7 @@ use bytes::{Buf, BufMut};
 use protocol::records::crc32c;
 use types::Offset;
 
-use crate::segment::aborts::Tally;
+use crate::segment::abort_index::Tally;
 
 pub(super) const NAME: &str = "known-aborts";
 const VERSION: i16 = 0;

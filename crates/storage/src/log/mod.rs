@@ -18,6 +18,7 @@
 mod aborts;
 mod aborts_scan;
 mod aborts_search;
+mod aborts_state;
 mod age;
 mod append;
 mod cleaning;
@@ -65,8 +66,8 @@ use crate::removals::Removals;
 use crate::segment::{IndexBuilder, Segment};
 use crate::{Error, LogConfig};
 
-use aborts::Aborts;
 pub(crate) use aborts_search::aborted_for_cleaning;
+use aborts_state::Aborts;
 pub use age::SegmentTimes;
 use cleaning::Cleaning;
 pub(crate) use cleaning::CleaningView;

@@ -23,7 +23,7 @@ pub struct LogReader {
     /// Kafka's compaction leaves gaps by removing whole segments.
     may_have_gaps: bool,
     index_interval_bytes: u64,
-    /// See [`Aborts`](super::aborts::Aborts).
+    /// See [`Aborts`](super::aborts_state::Aborts).
     pub(super) aborting_segments: Option<Arc<[Arc<Segment>]>>,
     pub(super) aborts_doubted_below: Offset,
 }

@@ -1,32 +1,18 @@
-//! `.txnindex`: the transactions that were aborted by a marker in this segment, in the order of their markers.
-//!
-//! ```text
-//!  entry    | version 2 = 0 | producer id 8 | first offset 8 | last offset 8 | last stable offset 8 |
-//!
-//!  file     [●●●●][●●●●][●●●●][●●            blocks of 256 entries
-//!  recent               [●●●●][●●○○][○       ○ not written yet
-//!  blocks   [ ab ][ ab ][ ab ][ ab ][ ab ]   the bounds and the checksum of each
-//! ```
-//!
-//! An abort changes memory only. A search reads only the blocks whose bounds overlap its range, and finds those near
-//! the log's end in memory. A million entries take 125 KB of memory. The file is open only while it is read or written.
+//! Reads and writes a segment's `.txnindex` file. [`abort_index`](super::abort_index) has its format.
 
 use std::io::{self, IoSlice};
 
-use bytes::{Buf, BufMut};
-use protocol::records::crc32c;
-use types::{Offset, ProducerId};
+use types::Offset;
 
+use super::abort_index::{
+    AbortIndex, BLOCK_COUNT, ENTRY_BYTES, Tally, decode_aborts, encode_aborts,
+};
 use super::{Mode, Segment};
 use crate::disk::{DiskFile, write_all_at};
 use crate::files::names::Kind;
 use crate::producers::{AbortedSearch, AbortedTransaction};
 use crate::{Error, ReadError};
 
-const VERSION: i16 = 0;
-const ENTRY_BYTES: usize = 34;
-/// Entries of a block: 8.5 KiB, one read.
-const BLOCK_COUNT: usize = 256;
 /// Entries that stay in memory at least after they were written: enough for consumers near the end of the log.
 const RECENT_KEPT: usize = 2 * BLOCK_COUNT;
 /// A file is read in steps of so many entries when its log is opened.
@@ -38,140 +24,6 @@ pub(crate) enum Unanswered {
     /// The index may lack entries. A scan of the log mends that.
     Unindexed,
     Read(ReadError),
-}
-
-/// Tells one list of entries from another. Kafka's format has no checksum.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
-    pub(crate) count: u64,
-    /// The sum of the entries' CRC-32C.
-    pub(crate) checksum: u32,
-}
-
-impl Tally {
-    fn add(&mut self, entry: &AbortedTransaction) {
-        self.count += 1;
-        self.checksum = self.checksum.wrapping_add(crc32c(&encode(entry)));
-    }
-
-    fn of(entries: &[AbortedTransaction]) -> Self {
-        let mut tally = Self::default();
-        entries.iter().for_each(|entry| tally.add(entry));
-        tally
-    }
-}
-
-/// What memory keeps of a block.
-#[derive(Debug, Clone, Copy)]
-struct Block {
-    /// The lowest of its entries.
-    first_offset: Offset,
-    /// Those of its last entry.
-    last_offset: Offset,
-    last_stable_offset: Offset,
-    /// [`Tally::checksum`] of all entries up to its end.
-    checksum: u32,
-}
-
-/// See the module's documentation. Changed only under the log's lock.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct AbortIndex {
-    blocks: Vec<Block>,
-    count: usize,
-    /// The last entries, from the beginning of a block on. Has all that are not written, and an incomplete last block.
-    recent: Vec<AbortedTransaction>,
-    /// The number of valid entries in the file.
-    written_count: usize,
-    /// Whether the file may have bytes behind them.
-    has_surplus: bool,
-    is_unsynced: bool,
-    /// Whether a search did not find in the file what was written to it.
-    is_damaged: bool,
-}
-
-impl AbortIndex {
-    fn push(&mut self, entry: AbortedTransaction) {
-        let before = self.blocks.last().map_or(0, |block| block.checksum);
-        let mut block = Block {
-            first_offset: entry.first_offset,
-            last_offset: entry.last_offset,
-            last_stable_offset: entry.last_stable_offset,
-            checksum: before.wrapping_add(crc32c(&encode(&entry))),
-        };
-        if !self.count.is_multiple_of(BLOCK_COUNT)
-            && let Some(begun) = self.blocks.pop()
-        {
-            block.first_offset = block.first_offset.min(begun.first_offset);
-        }
-        self.blocks.push(block);
-        self.recent.push(entry);
-        self.count += 1;
-    }
-
-    fn tally(&self) -> Tally {
-        Tally {
-            count: self.count as u64,
-            checksum: self.blocks.last().map_or(0, |block| block.checksum),
-        }
-    }
-
-    /// The number of the first entry in memory.
-    fn first_recent(&self) -> usize {
-        self.count - self.recent.len()
-    }
-
-    /// Drops whole blocks from memory that are in the file, as long as `kept_count` entries stay.
-    fn trim(&mut self, kept_count: usize) {
-        let end = self
-            .written_count
-            .min(self.count.saturating_sub(kept_count));
-        let surplus = end.saturating_sub(self.first_recent());
-        self.recent.drain(..surplus - surplus % BLOCK_COUNT);
-        if self.recent.capacity() > 4 * self.recent.len() {
-            self.recent.shrink_to_fit();
-        }
-    }
-
-    /// A block's entries, if they are in memory.
-    fn recent_block(&self, number: usize) -> Option<&[AbortedTransaction]> {
-        let start = (number * BLOCK_COUNT).checked_sub(self.first_recent())?;
-        self.recent.get(start..)?.chunks(BLOCK_COUNT).next()
-    }
-
-    /// What a complete block in the file must add up to.
-    fn tally_of_block(&self, number: usize) -> Tally {
-        let checksum = |number: usize| self.blocks.get(number).map_or(0, |block| block.checksum);
-        let before = number.checked_sub(1).map_or(0, checksum);
-        Tally {
-            count: BLOCK_COUNT as u64,
-            checksum: checksum(number).wrapping_sub(before),
-        }
-    }
-
-    /// The first block with a marker at `offset` or beyond.
-    fn block_from(&self, offset: Offset) -> usize {
-        (self.blocks).partition_point(|block| block.last_offset < offset)
-    }
-
-    /// Searches from block `first` on. Stops at a block that has to be read from the file, and returns its number.
-    fn search(&self, first: usize, search: &mut AbortedSearch) -> Option<usize> {
-        let first = first.max(self.block_from(search.from));
-        for (number, block) in self.blocks.iter().enumerate().skip(first) {
-            if search.is_complete() {
-                break;
-            }
-            if block.first_offset >= search.end {
-                search.pass(block.last_stable_offset);
-                continue;
-            }
-            let Some(entries) = self.recent_block(number) else {
-                return Some(number);
-            };
-            let passed = entries.partition_point(|entry| entry.last_offset < search.from);
-            search.look_at(entries.iter().skip(passed).copied());
-        }
-        None
-    }
 }
 
 impl Segment {
@@ -379,36 +231,4 @@ fn read(file: &dyn DiskFile, first: usize, count: usize) -> io::Result<Vec<Abort
     let read = file.read_at(&mut bytes, position_of(first))?;
     bytes.truncate(read);
     Ok(decode_aborts(&bytes).0)
-}
-
-/// The entries of a `.txnindex` file, and how many bytes behind them are no entries.
-#[must_use]
-pub fn decode_aborts(bytes: &[u8]) -> (Vec<AbortedTransaction>, usize) {
-    let decode = |mut entry: &[u8]| {
-        (entry.get_i16() == VERSION).then(|| AbortedTransaction {
-            producer_id: ProducerId(entry.get_i64()),
-            first_offset: entry.get_i64(),
-            last_offset: entry.get_i64(),
-            last_stable_offset: entry.get_i64(),
-        })
-    };
-    let entries: Vec<_> = bytes.chunks_exact(ENTRY_BYTES).map_while(decode).collect();
-    let rest_bytes = bytes.len() - entries.len() * ENTRY_BYTES;
-    (entries, rest_bytes)
-}
-
-/// The contents of a file with these entries.
-pub(crate) fn encode_aborts(entries: &[AbortedTransaction]) -> Vec<u8> {
-    entries.iter().flat_map(encode).collect()
-}
-
-fn encode(entry: &AbortedTransaction) -> [u8; ENTRY_BYTES] {
-    let mut bytes = [0; ENTRY_BYTES];
-    let mut out = &mut bytes[..];
-    out.put_i16(VERSION);
-    out.put_i64(entry.producer_id.0);
-    out.put_i64(entry.first_offset);
-    out.put_i64(entry.last_offset);
-    out.put_i64(entry.last_stable_offset);
-    bytes
 }

@@ -12,6 +12,7 @@
 //! Checksums are verified for bytes that may have come from the disk. Bytes that this process has written or verified,
 //! and that have been in memory since, are not verified again (`docs/adr/0008-checksums-of-reads.md`).
 
+pub(crate) mod abort_index;
 pub(crate) mod aborts;
 pub(crate) mod buffers;
 mod cursors;
@@ -36,7 +37,7 @@ use types::{Offset, TimestampMs};
 use crate::Error;
 use crate::disk::{Disk, DiskFile, write_all_at, writes_are_lost};
 use crate::files::names::{self, Kind};
-use aborts::AbortIndex;
+use abort_index::AbortIndex;
 use cursors::Cursors;
 use index::{Index, OffsetEntry, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
