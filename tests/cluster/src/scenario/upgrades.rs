@@ -3,15 +3,19 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use client::producer::Record;
+use client::transaction::{TransactionConfig, TransactionalProducer};
+use client::{Client, Config, ProducerConfig};
 use lab::cluster::Target;
-use lab::load::LoadSpec;
+use lab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
+use types::ErrorCode;
 
 use super::groups::{begin, until_committed};
 use super::kills::kill_and_restart;
 use super::topics::until_moved;
 use crate::admin::{
-    active_controller, commit, committed, elect_preferred, finalize, leader, reassign,
+    active_controller, commit, committed, create_topic, elect_preferred, finalize, leader, reassign,
 };
 use crate::load::group::{Program, Protocol};
 use crate::run::{RESUMES_WITHIN, Run};
@@ -45,7 +49,43 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     administrate(run, "decided-by-the-new").await?;
 
     upgrade(run, 3, target).await?;
-    switch(run).await
+    let refusal = transactional_producer(run).await.err();
+    ensure!(
+        refusal.as_ref().and_then(client::Error::code)
+            == Some(ErrorCode::TransactionalIdAuthorizationFailed),
+        "below the level that has transactions, a transactional producer got {refusal:?}"
+    );
+    switch(run).await?;
+    transact(run).await
+}
+
+async fn transactional_producer(run: &Run) -> client::Result<TransactionalProducer> {
+    let config = Config {
+        api_timeout: WITHIN,
+        ..Config::new(run.cluster.bootstrap())
+    };
+    let (client, id) = (
+        Client::connect(config).await?,
+        TransactionConfig::new("first"),
+    );
+    TransactionalProducer::init(client, ProducerConfig::default(), id).await
+}
+
+/// Commits the cluster's first transaction. Its record and its marker become stable.
+async fn transact(run: &Run) -> Result<()> {
+    let (admin, topic) = (run.admin().await?, "transacted");
+    create_topic(&admin, topic, 1).await?;
+    let mut producer = transactional_producer(run).await?;
+    producer.begin()?;
+    let record = Record {
+        topic: topic.into(),
+        ..Record::default()
+    };
+    producer.send(&record).await?;
+    producer.commit().await?;
+    let stable = stable::settle(&admin, topic, Instant::now() + WITHIN, &run.recorder).await?;
+    ensure!(stable.values().eq(&[2]), "stable below {stable:?}");
+    Ok(())
 }
 
 /// Their ids are spread over all partitions of `__consumer_offsets`, and half of them move to another one.
