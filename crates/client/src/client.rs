@@ -18,7 +18,7 @@ use tokio_util::either::Either;
 
 use crate::broker_choice::{Doubt, Doubts};
 use crate::connection::{BrokerConnection, NotOpened, Obstacle};
-use crate::coordinator::KeyType;
+use crate::key_type::KeyType;
 use crate::metadata::{Cluster, Hint, Topic};
 use crate::security::Access;
 use crate::{Address, Attempt, Config, Error, Result, Security};

@@ -8,41 +8,11 @@ use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinat
 
 use crate::client::Lane;
 use crate::connection::BrokerConnection;
+use crate::key_type::KeyType;
 use crate::{Client, Error, Result};
 
 /// The first version of `FindCoordinator` for several groups.
 const MANY_SINCE: i16 = 4;
-
-/// What a coordinator is looked up for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum KeyType {
-    Group,
-    Transaction,
-}
-
-impl KeyType {
-    fn to_wire(self) -> i8 {
-        match self {
-            Self::Group => 0,
-            Self::Transaction => 1,
-        }
-    }
-
-    fn noun(self) -> &'static str {
-        match self {
-            Self::Group => "group",
-            Self::Transaction => "transactional id",
-        }
-    }
-
-    /// The error for a response that leaves the key out.
-    pub(crate) fn unnamed(self, key: &str) -> Error {
-        Error::Malformed {
-            what: format!("answer about {} {key}", self.noun()),
-            reason: format!("it does not name the {}", self.noun()),
-        }
-    }
-}
 
 impl Client {
     /// The connection to a group's coordinator. It is not the one for records.

@@ -21,6 +21,7 @@ pub mod consumer;
 mod coordinator;
 mod error;
 pub mod group;
+mod key_type;
 mod login;
 mod lookup;
 pub mod metadata;

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::Request;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, Sleep, timeout_at};
 use types::ErrorCode;
 
 use crate::backoff::Backoff;
 use crate::connection::BrokerConnection;
-use crate::coordinator::KeyType;
+use crate::key_type::KeyType;
 use crate::{Client, Error, Result};
 
 /// How often metadata may lack the requested broker before the call fails.
@@ -130,7 +130,7 @@ impl Client {
                 }
             }
             if error.code() == Some(ErrorCode::ConcurrentTransactions) {
-                retry.pause(error, MARKERS_PAUSE).await?;
+                retry.pause(error, MARKERS_PAUSE)?.await;
                 continue;
             }
             match target {
@@ -212,21 +212,20 @@ impl<'a> Retry<'a> {
             return Err(error);
         }
         let pause = self.backoff.next_pause();
-        self.pause(error, pause).await?;
+        self.pause(error, pause)?.await;
         if let Ok(Err(error)) = timeout_at(self.deadline, self.client.refresh(&[], false)).await {
             self.last = Some(error);
         }
         Ok(())
     }
 
-    async fn pause(&mut self, error: Error, pause: Duration) -> Result<()> {
+    fn pause(&mut self, error: Error, pause: Duration) -> Result<Sleep> {
         tracing::debug!(what = self.what, %error, "will be tried again");
         self.last = Some(error);
         if Instant::now() + pause >= self.deadline {
             return Err(self.timed_out());
         }
-        tokio::time::sleep(pause).await;
-        Ok(())
+        Ok(tokio::time::sleep(pause))
     }
 
     /// The error for a call that has run out of time.

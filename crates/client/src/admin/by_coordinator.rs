@@ -7,7 +7,7 @@ use tokio::time::timeout_at;
 
 use super::Admin;
 use crate::client::Lane;
-use crate::coordinator::KeyType;
+use crate::key_type::KeyType;
 use crate::request::Retry;
 use crate::{Error, Result};
 

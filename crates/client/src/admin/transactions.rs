@@ -11,7 +11,7 @@ use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransac
 use types::{ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
 use super::Admin;
-use crate::coordinator::KeyType;
+use crate::key_type::KeyType;
 use crate::request::Target;
 use crate::transaction::requests::Coordinator;
 use crate::{Error, Result};

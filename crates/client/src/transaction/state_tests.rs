@@ -1,3 +1,5 @@
+//! Transactions of both protocols, answer by answer.
+
 use std::time::Duration;
 
 use ErrorCode as E;
