@@ -1,13 +1,13 @@
 //! What brokers have and lead, and whether they drain.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{ClusterDescription, Resource, ResourceKind};
 use client::metadata::{Broker, Cluster, Topic};
 use client::{Address, Admin};
+use config::server::Endpoint;
 use serde::Deserialize;
 
 /// How long a broker may take to say whether it drains. A hanging broker must not delay the list.
@@ -135,8 +135,8 @@ impl Console {
     /// Its address for a browser that reaches the broker at `host`; `None` if it answers only its own machine.
     fn url(&self, host: &str) -> Option<String> {
         let is_loopback = |host: &str| {
-            host.parse()
-                .map_or(host == "localhost", |it: IpAddr| it.is_loopback())
+            let (host, port) = (host.to_owned(), self.port);
+            Endpoint { host, port }.is_loopback()
         };
         let is_local = self.host.as_deref().is_some_and(is_loopback);
         let is_web = matches!(&*self.scheme, "http" | "https");

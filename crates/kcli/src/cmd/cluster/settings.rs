@@ -2,6 +2,7 @@
 
 use client::Admin;
 use client::admin::{ConfigSource, Resource, ResourceKind};
+use config::server::Endpoint;
 use inspect::Look;
 
 use crate::failure::{Failure, Result};
@@ -142,14 +143,13 @@ fn at_host(listener: &str, host: &str) -> String {
 
 /// The same for HTTP. A console that answers only its own machine is not opened to others.
 fn http_at_host(listener: &str, host: &str) -> String {
-    let is_local = |address: &str| {
-        ["127.", "localhost", "[::1]"]
-            .iter()
-            .any(|it| address.starts_with(it))
+    let is_local = |host: &str| {
+        let host = host.trim_matches(['[', ']']).to_owned();
+        Endpoint { host, port: 0 }.is_loopback()
     };
-    let is_private = listener
-        .split_once("://")
-        .is_some_and(|(_, address)| is_local(address));
+    let address = listener.split_once("://").map(|(_, address)| address);
+    let own_host = address.and_then(|it| Some(it.rsplit_once(':')?.0));
+    let is_private = own_host.is_some_and(is_local);
     match is_private && !is_local(host) {
         true => listener.to_owned(),
         false => at_host(listener, host),
