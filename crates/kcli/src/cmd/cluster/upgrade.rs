@@ -25,6 +25,10 @@ For the end of an upgrade, when every node runs the new version. There is no way
 
 /// The features that belong to the version of the servers. Other features are the operator's choice and stay.
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
+/// The level of `raudal.version` that brings transactions.
+const TRANSACTIONS_SINCE: i16 = 7;
+/// They begin with the protocol that new clusters have. From then on its level is the operator's choice.
+const TRANSACTION_VERSION: (&str, i16) = ("transaction.version", 2);
 /// Kafka's upgrade type that never lowers a level.
 const UPGRADE: i8 = 1;
 /// How long one broker may take to say what it supports.
@@ -122,7 +126,16 @@ fn steps_to(in_force: &BTreeMap<String, i16>, highest: &BTreeMap<&str, i16>) -> 
         let (from, to) = (*in_force.get(feature)?, *highest.get(feature)?);
         (to > from).then_some(Step { feature, from, to })
     });
-    steps.collect()
+    let mut steps: Vec<_> = steps.collect();
+    let brings_transactions = steps.iter().any(|step| {
+        step.feature == RAUDAL_VERSION && (step.from + 1..=step.to).contains(&TRANSACTIONS_SINCE)
+    });
+    let (feature, to) = TRANSACTION_VERSION;
+    let from = in_force.get(feature).copied().unwrap_or(0);
+    if brings_transactions && from < to {
+        steps.push(Step { feature, from, to });
+    }
+    steps
 }
 
 /// Asks the controller to check that all nodes are ready, and to raise the levels unless only a check was asked for.
@@ -216,5 +229,17 @@ mod tests {
         };
         assert_eq!(steps_to(&in_force, &highest.into()), [step]);
         assert_eq!(steps_to(&BTreeMap::new(), &highest.into()), []);
+    }
+
+    #[test]
+    fn the_protocol_of_transactions_is_raised_only_in_the_step_that_brings_them() {
+        let raised = |from, to| {
+            let in_force = [(RAUDAL_VERSION.to_owned(), from)].into();
+            let steps = steps_to(&in_force, &[(RAUDAL_VERSION, to)].into());
+            let step = steps.iter().find(|it| it.feature == "transaction.version");
+            step.map(|it| (it.from, it.to))
+        };
+        assert_eq!([raised(6, 7), raised(2, 9)], [Some((0, 2)); 2]);
+        assert_eq!([raised(5, 6), raised(7, 7), raised(7, 8)], [None; 3]);
     }
 }
