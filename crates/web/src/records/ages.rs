@@ -75,7 +75,11 @@ async fn of_leader(
             };
             match first_from(&slice.batches, request.offset).await? {
                 Some(record) => found.push((key(&request), record.timestamp_ms)),
-                None => open.push(request),
+                // Markers have no record: the next round reads behind them.
+                None => open.push(SliceRequest {
+                    offset: slice.span.map_or(request.offset, |span| span.end),
+                    ..request
+                }),
             }
         }
     }
