@@ -19,6 +19,7 @@ mod state;
 pub mod survey;
 pub mod timeline;
 pub mod topics;
+pub mod transactions;
 pub mod when;
 
 pub use controllers::Untold;

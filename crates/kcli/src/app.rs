@@ -121,6 +121,6 @@ async fn carry_out(command: Command, context: &Context) -> Result {
             | Command::Broker(broker::Command::Drain(_) | broker::Command::Decommission(_))
             | Command::Cluster(cluster::Command::Roll(_) | cluster::Command::Grow(_))
     );
-    let run = async || cli::run(command, context).await;
+    let run = async || Box::pin(cli::run(command, context)).await;
     until_interrupted(run, says_goodbye, context).await
 }

@@ -48,6 +48,9 @@ pub(crate) enum Command {
     /// Groups: how far they have read, who is in them, where they read on
     #[command(subcommand)]
     Group(cmd::group::Command),
+    /// Transactions: which are open, which hang, and aborting them
+    #[command(subcommand)]
+    Txn(cmd::txn::Command),
     /// Read and change settings of topics, brokers and groups
     #[command(subcommand)]
     Config(cmd::config::Command),
@@ -117,6 +120,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Produce(command) => cmd::produce::run(*command, context).await,
         Command::Consume(command) => cmd::consume::run(*command, context).await,
         Command::Group(command) => cmd::group::run(command, context).await,
+        Command::Txn(command) => cmd::txn::run(command, context).await,
         Command::Config(command) => cmd::config::run(command, context).await,
         Command::User(command) => cmd::user::run(command, context).await,
         Command::Acl(command) => cmd::acl::run(command, context).await,

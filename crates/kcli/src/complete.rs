@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::time::Duration;
 
 use clap_complete::CompletionCandidate;
-use client::admin::GroupFilter;
+use client::admin::{GroupFilter, TransactionFilter};
 use client::{Address, Admin, Client, Settings};
 use config::Scope;
 use security::acl::{Operation, ResourceKind};
@@ -35,6 +35,16 @@ fn group_names() -> Vec<String> {
         let groups = listing.groups.into_iter();
         Some(groups.map(|group| group.group_id).collect())
     })
+}
+
+/// Transactional ids that begin as typed.
+pub(crate) fn transactional_ids(typed: &OsStr) -> Vec<CompletionCandidate> {
+    let names = ask(async |client: Client| {
+        let (admin, filter) = (Admin::new(client), TransactionFilter::default());
+        let listed = admin.list_transactions(&filter).await.ok()?.transactions;
+        Some(listed.into_iter().map(|it| it.transactional_id).collect())
+    });
+    candidates(typed, names)
 }
 
 /// `TOPIC/N` that begin as typed; before the slash, topics.

@@ -337,6 +337,13 @@ fn hint_of_code(code: Option<ErrorCode>) -> Option<String> {
         E::UnreleasedInstanceId => {
             "another member has this --group-instance-id until it leaves or its session times out"
         }
+        E::InvalidTransactionTimeout => {
+            "the brokers take up to transaction.max.timeout.ms: set --transaction-timeout below it"
+        }
+        E::ProducerFenced | E::InvalidProducerEpoch | E::InvalidTxnState => {
+            "another producer has taken the transactional id, or the transaction was aborted: by its timeout, or by \
+             `kcli txn abort`"
+        }
         E::UnsupportedAssignor => "brokers know the group.remote.assignor uniform and range",
         _ => return None,
     };

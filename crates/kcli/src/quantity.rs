@@ -136,6 +136,12 @@ pub(crate) fn size(bytes: u64) -> String {
     }
 }
 
+/// A duration for people: `5m`, `1500ms`.
+pub(crate) fn duration(duration: Duration) -> String {
+    let readable = whole_ms(duration).and_then(time);
+    readable.unwrap_or_else(|| format!("{}ms", duration.as_millis()))
+}
+
 /// A time with up to two units, such as `1d12h`. With more units the number is as easy to read.
 fn time(mut ms: u64) -> Option<String> {
     if ms < 1000 {

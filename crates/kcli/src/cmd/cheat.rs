@@ -41,6 +41,11 @@ groups: who has read how far
   kcli group delete teams                         kcli group delete-offsets teams --topic cities
   kcli consume __consumer_offsets --decode offsets     what groups write
 
+transactions: all events or none
+  kcli produce cities --transaction a.txt         Ctrl-C aborts; --abort always does
+  kcli consume cities --isolation-level read_committed
+  kcli txn list --state ongoing                   kcli txn abort ID; kcli txn producers --hanging
+
 users and rules
   kcli user create alice --generate               makes a password, and shows it once
   kcli acl create alice read,write topic cities   to consume in a group: also read group teams

@@ -22,5 +22,6 @@ pub(crate) mod quota;
 pub(crate) mod security;
 pub(crate) mod token;
 pub(crate) mod topic;
+pub(crate) mod txn;
 pub(crate) mod user;
 pub(crate) mod version;

@@ -26,6 +26,22 @@ pub(super) fn lines(widths: &[usize], rows: &[Vec<String>]) -> Vec<String> {
     rows.iter().map(line).collect()
 }
 
+/// The other layout: each cell is filled up to the longest of its column, and ends with a tab.
+pub(super) fn with_tabs<R: AsRef<[String]>>(rows: &[R]) -> String {
+    let width = |column: usize| {
+        let cells = rows.iter().filter_map(|row| row.as_ref().get(column));
+        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+    };
+    let count = rows.first().map_or(0, |row| row.as_ref().len());
+    let widths: Vec<usize> = (0..count).map(width).collect();
+    let line = |row: &R| {
+        let cells = row.as_ref().iter().zip(&widths);
+        let cells = cells.map(|(cell, width)| format!("{cell:<width$}\t"));
+        cells.collect::<String>() + "\n"
+    };
+    rows.iter().map(line).collect()
+}
+
 /// A row of words.
 pub(super) fn row<const N: usize>(words: [&str; N]) -> Vec<String> {
     words.map(str::to_owned).into()

@@ -9,7 +9,7 @@ use client::admin::{QuorumDescription, QuorumReplica};
 use types::{Clock as _, SystemClock};
 
 use super::cluster::Cluster;
-use super::options;
+use super::{columns, options};
 use crate::failure::{Failure, Result};
 use crate::output::write_stdout;
 
@@ -207,14 +207,5 @@ fn replication(quorum: &QuorumDescription, is_for_people: bool) -> String {
     rows.extend(leader.into_iter().map(|it| row(it, "Leader")));
     rows.extend(followers.into_iter().map(|it| row(it, "Follower")));
     rows.extend(quorum.observers.iter().map(|it| row(it, "Observer")));
-    let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..titles.len()).map(width).collect();
-    let line = |row: &[String; 7]| {
-        let cells = row
-            .iter()
-            .zip(&widths)
-            .map(|(cell, width)| format!("{cell:<width$}\t"));
-        cells.collect::<String>() + "\n"
-    };
-    rows.iter().map(line).collect()
+    columns::with_tabs(&rows)
 }

@@ -32,6 +32,7 @@ mod server;
 mod storage;
 mod topic_filter;
 mod topics;
+mod transactions;
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::process::CommandExt as _;
@@ -115,6 +116,10 @@ const TOOLS: &[Tool] = &[
     Tool {
         name: "kafka-topics",
         run: topics::run,
+    },
+    Tool {
+        name: "kafka-transactions",
+        run: transactions::run,
     },
 ];
 

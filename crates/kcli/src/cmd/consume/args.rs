@@ -87,7 +87,7 @@ pub(crate) struct Consume {
     /// What the records mean: offsets, for those of `__consumer_offsets`
     #[arg(long, value_enum, value_name = "WHAT", conflicts_with = "format")]
     decode: Option<Decode>,
-    /// `read_uncommitted` or `read_committed`
+    /// `read_committed` leaves out aborted transactions and waits for open ones [default: `read_uncommitted`]
     #[arg(long, value_name = "LEVEL", value_parser = isolation_level)]
     isolation_level: Option<IsolationLevel>,
     /// Kafka's console consumer properties: print.key, key.separator, line.separator, null.literal, value.deserializer

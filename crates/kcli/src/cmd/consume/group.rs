@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use client::consumer::ConsumerRecord;
 use client::group::{Change, Selection};
-use client::{Client, GroupConsumer, Settings};
+use client::{Client, GroupConsumer, IsolationLevel, Settings};
 use tokio::time::Instant;
 use types::TopicPartition;
 
 use super::args::{Consume, Style};
 use super::ending::{End, POLL_WAIT, conclude, warn_about_trouble};
+use super::held_back::{Ends, HeldBack};
 use super::printer::Printer;
 use crate::context::Context;
 use crate::exit::Exit;
@@ -35,12 +36,15 @@ pub(super) async fn run(
 ) -> Result {
     let client = context.client_with(settings.client).await?;
     let selection = selection(consume, &client).await?;
+    let isolation_level = settings.consumer.isolation_level;
     let consumer = GroupConsumer::new(client, settings.consumer, settings.group, selection)?;
     let mut member = Member {
         consume,
         context,
         consumer,
         printer: Printer::new(style, context.output.has_header).decoding(consume.is_decoded()),
+        isolation_level,
+        held_back: HeldBack::new(isolation_level),
         settled_at: None,
         idle_since: None,
         is_told: false,
@@ -93,11 +97,24 @@ async fn selection(consume: &Consume, client: &Client) -> Result<Selection> {
     Ok(Selection::topics(names))
 }
 
+fn ends(consumer: &GroupConsumer) -> impl Iterator<Item = Ends<'_>> {
+    let assigned = consumer.assignment().iter();
+    assigned.map(|it| {
+        (
+            it,
+            consumer.last_stable_offset(it),
+            consumer.high_watermark(it),
+        )
+    })
+}
+
 struct Member<'a> {
     consume: &'a Consume,
     context: &'a Context,
     consumer: GroupConsumer,
     printer: Printer,
+    isolation_level: IsolationLevel,
+    held_back: HeldBack,
     /// When the group finished its last rebalance.
     settled_at: Option<Instant>,
     /// When the last event arrived, or when the group became stable if that was later.
@@ -133,7 +150,9 @@ impl Member<'_> {
             let trouble = self.consumer.trouble();
             let trouble = trouble.as_ref().map(|(age, error)| (*age, error));
             warn_about_trouble(trouble, &mut self.is_told, self.context);
+            self.held_back.watch(ends(&self.consumer), self.context);
             if self.consume.exit_at_end && self.is_settled() && self.is_at_end() {
+                self.held_back.stops(ends(&self.consumer), self.context);
                 return Ok(End::Done);
             }
             if records.is_empty() && self.idle_left(idle_max, begun).is_zero() {
@@ -175,11 +194,14 @@ impl Member<'_> {
         }
     }
 
-    /// Whether all assigned partitions have been read to their high watermark.
+    /// Whether all assigned partitions have been read to their high watermark, or to an open transaction.
     fn is_at_end(&self) -> bool {
         let is_read = |partition: &TopicPartition| {
             let position = self.consumer.position(partition);
-            let end = self.consumer.high_watermark(partition);
+            let end = match self.isolation_level {
+                IsolationLevel::ReadUncommitted => self.consumer.high_watermark(partition),
+                IsolationLevel::ReadCommitted => self.consumer.last_stable_offset(partition),
+            };
             matches!((position, end), (Some(position), Some(end)) if position >= end)
         };
         let mut partitions = self.consumer.assignment().iter();

@@ -6,6 +6,7 @@ mod deserializer;
 mod ending;
 mod grep;
 mod group;
+mod held_back;
 pub(crate) mod json_record;
 mod layout;
 mod meaning;

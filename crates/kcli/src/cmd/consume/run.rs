@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
 
-use client::{Admin, Consumer, Reset};
+use client::{Admin, Consumer, IsolationLevel, OffsetSpec, Reset};
 use tokio::time::Instant;
 use types::TopicPartition;
 
@@ -11,11 +11,13 @@ use super::args::Consume;
 use super::bounds::Bounds;
 use super::ending::{End, POLL_WAIT, conclude, warn_about_trouble};
 use super::group;
+use super::held_back::HeldBack;
 use super::printer::Printer;
 use super::start::{self, Part};
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
+use crate::offset_spec::Point;
 use crate::output::check_reader;
 
 /// Reads and prints events.
@@ -39,13 +41,37 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     if let Some(why) = start::not_written_yet(&parts) {
         context.remark(&why);
     }
+    let mut held_back = HeldBack::new(config.isolation_level);
+    if config.isolation_level == IsolationLevel::ReadCommitted && range.to == Some(Point::End) {
+        let any = IsolationLevel::ReadUncommitted;
+        // In this order, so that events which arrive in between do not look held back.
+        let ends = start::offsets(&admin, &partitions, OffsetSpec::Latest, any).await?;
+        let stables = start::offsets(
+            &admin,
+            &partitions,
+            OffsetSpec::Latest,
+            config.isolation_level,
+        )
+        .await?;
+        let all = stables
+            .iter()
+            .map(|(key, it)| (key, Some(*it), ends.get(key).copied()));
+        held_back.stops(all, context);
+    }
     let mut consumer = Consumer::new(client, config);
     for (partition, part) in &parts {
         consumer.assign(partition.clone(), part.from);
     }
     let mut printer = Printer::new(style, context.output.has_header).decoding(consume.is_decoded());
     let bounds = Bounds::new(&parts);
-    let reading = read(&consume, context, &mut consumer, &bounds, &mut printer);
+    let reading = read(
+        &consume,
+        context,
+        &mut consumer,
+        &bounds,
+        &mut printer,
+        &mut held_back,
+    );
     let outcome = reading.await;
     let finished = printer.finish();
     conclude(outcome, finished, &printer, context)
@@ -57,6 +83,7 @@ async fn read(
     consumer: &mut Consumer,
     bounds: &Bounds,
     printer: &mut Printer,
+    held_back: &mut HeldBack,
 ) -> Result<End> {
     let idle_max = consume.idle_max(context);
     let mut last_event = Instant::now();
@@ -87,6 +114,14 @@ async fn read(
         printer.flush()?;
         check_reader()?;
         warn_about_trouble(consumer.trouble(), &mut is_told, context);
+        let ends = |key| {
+            (
+                key,
+                consumer.last_stable_offset(key),
+                consumer.high_watermark(key),
+            )
+        };
+        held_back.watch(consumer.assignment().map(ends), context);
         if bounds.stop_finished(consumer) {
             return Ok(End::Done);
         }

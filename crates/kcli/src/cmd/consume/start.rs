@@ -110,7 +110,7 @@ pub(super) fn not_written_yet(parts: &BTreeMap<TopicPartition, Part>) -> Option<
     ))
 }
 
-async fn offsets(
+pub(super) async fn offsets(
     admin: &Admin,
     partitions: &[TopicPartition],
     spec: OffsetSpec,

@@ -16,7 +16,8 @@ Examples:
   kcli group lag --all -o json | jq '.[] | {group, totalLag}'
 
 LAG counts offsets between what is committed and the end of the log. A consumer commits every few
-seconds (auto.commit.interval.ms), so it may be further than its committed offset.
+seconds (auto.commit.interval.ms), so it may be further than its committed offset. The marker that ends
+a transaction takes an offset too: a group that has read all can keep a lag of 1 in such a partition.
 
 The total counts the partitions whose lag is known. Of those without a leader, and of those with events but
 without a commit, it is not: unknownPartitions says how many there are, and totalLag is then the least it

@@ -7,6 +7,7 @@ use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{Cell, Rows, Tone, fact, note};
+use crate::wording::known_state;
 
 /// States as Kafka writes them.
 const STATES: &[&str] = &[
@@ -80,12 +81,7 @@ pub(super) fn named(name: &str) -> Cell {
 
 /// Parses a state in any spelling: `preparing-rebalance`.
 fn state(text: &str) -> Result<String, String> {
-    let plain = text.replace(['-', '_', ' '], "");
-    let known = STATES.iter().find(|name| name.eq_ignore_ascii_case(&plain));
-    known.map(|name| (*name).to_owned()).ok_or_else(|| {
-        let all: Vec<_> = STATES.iter().map(|name| name.to_lowercase()).collect();
-        format!("know {}", all.join(", "))
-    })
+    known_state(STATES, text)
 }
 
 fn group_type(text: &str) -> Result<GroupType, String> {

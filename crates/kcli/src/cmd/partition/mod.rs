@@ -5,7 +5,7 @@ mod elect;
 mod list;
 mod r#move;
 pub(crate) mod moves;
-mod names;
+pub(crate) mod names;
 pub(crate) mod placement;
 pub(crate) mod plan;
 pub(crate) mod rebalance;

@@ -16,8 +16,15 @@ pub(crate) struct Name {
     pub(super) partition: Option<i32>,
 }
 
+impl Name {
+    /// Whether it means all partitions of the topic.
+    pub(crate) fn is_topic(&self) -> bool {
+        self.partition.is_none()
+    }
+}
+
 /// Reads `TOPIC/N`, or `TOPIC` for all its partitions.
-pub(super) fn parse(text: &str) -> Result<Name, String> {
+pub(crate) fn parse(text: &str) -> Result<Name, String> {
     let (topic, index) = match text.split_once('/') {
         Some((topic, index)) => (topic, Some(index)),
         None => (text, None),
@@ -49,7 +56,7 @@ pub(super) fn brokers(text: &str) -> Result<Vec<i32>, String> {
 }
 
 /// The partitions that these names select, or all partitions without a name.
-pub(super) async fn resolve(
+pub(crate) async fn resolve(
     admin: &Admin,
     names: &[Name],
 ) -> Result<(Arc<Cluster>, Vec<TopicPartition>)> {

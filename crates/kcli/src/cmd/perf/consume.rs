@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::{Admin, Consumer, IsolationLevel, OffsetSpec, Reset};
+use client::{Admin, Consumer, OffsetSpec, Reset};
 use tokio::time::Instant;
 use types::TopicPartition;
 
@@ -49,7 +49,7 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     let partitions: Vec<_> = partitions.collect();
     let admin = Admin::new(client.clone());
     let starts = admin
-        .list_offsets(&partitions, IsolationLevel::ReadUncommitted)
+        .list_offsets(&partitions, context.settings.consumer.isolation_level)
         .await?;
     let mut config = context.settings.consumer.clone();
     config.reset = Some(Reset::Earliest);

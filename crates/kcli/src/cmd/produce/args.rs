@@ -11,6 +11,7 @@ use client::{Acks, ProducerConfig};
 
 use super::line::{LineFormat, Parsed};
 use super::reader::Reader;
+use super::transaction_args::TransactionArgs;
 use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::topics::{key_value, property};
@@ -26,11 +27,18 @@ A byte-order mark at the beginning is left out, and UTF-16 (PowerShell's >) is w
 other bytes stay as they are. With -K and --json-lines blank lines are skipped, otherwise they are empty \
 events.
 
+With --transaction all events count or none: a wrong line, a refused event and Ctrl-C abort, and \
+consumers with --isolation-level read_committed never see them. A pipe whose writer fails looks like one \
+that has ended, and is committed. Each of the other options about transactions implies \
+--transaction.
+
 Examples:
   kcli produce cities a.txt b.txt               each line is an event
   kcli produce cities -K: < pairs.txt           key:value
   kcli produce cities events.jsonl              JSON of your own: the line is the event, too
-  kcli produce cities --json-lines dump.jsonl   what `kcli consume -o jsonl` wrote";
+  kcli produce cities --json-lines dump.jsonl   what `kcli consume -o jsonl` wrote
+  kcli produce cities --transaction a.txt       all lines or none
+  kcli produce cities --commit-every 10000 big  after a failure it says exactly where to go on";
 
 /// Write events: one line, one event.
 #[derive(Debug, Args)]
@@ -80,6 +88,8 @@ pub(crate) struct Produce {
     /// With sequence numbers (this is the default)
     #[arg(long, hide = true)]
     idempotent: bool,
+    #[command(flatten)]
+    pub(super) transaction: TransactionArgs,
     /// Each line is an object with value and perhaps key, headers, partition, timestamp
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json_lines: bool,

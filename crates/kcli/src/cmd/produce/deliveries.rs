@@ -42,6 +42,7 @@ pub(super) struct Deliveries {
     is_quiet: bool,
     is_dry_run: bool,
     is_first: bool,
+    tells_errors: bool,
 }
 
 /// Whether the broker refused the event itself, so that it was certainly not written.
@@ -76,6 +77,15 @@ impl Deliveries {
             is_quiet: context.is_quiet,
             is_dry_run: context.is_dry_run,
             is_first: true,
+            tells_errors: true,
+        }
+    }
+
+    /// Failed events are not printed. A transaction fails as a whole, with one error.
+    pub(super) fn without_errors(self) -> Self {
+        Self {
+            tells_errors: false,
+            ..self
         }
     }
 
@@ -155,6 +165,9 @@ impl Deliveries {
     fn tell(&mut self, place: &Place, failure: &Failure) {
         self.failed_count += 1;
         self.first_failure.get_or_insert(failure.exit);
+        if !self.tells_errors {
+            return;
+        }
         if self.failed_count <= TOLD_MAX as u64 {
             note(&format!("error: {place}: {}", failure.message));
             if self.failed_count == 1 {
@@ -191,13 +204,18 @@ impl Deliveries {
         self.first_failure
     }
 
-    /// Prints a summary as one JSON object, unless the offset of each event was printed.
-    pub(super) fn report(&self, topic: &str, output: &Output) -> Result {
+    /// Prints a summary as one JSON object with `more` fields, unless the offset of each event was printed.
+    pub(super) fn report(
+        &self,
+        topic: &str,
+        more: impl IntoIterator<Item = (&'static str, Value)>,
+        output: &Output,
+    ) -> Result {
         let is_for_programs = matches!(self.format, Format::Json | Format::Jsonl | Format::Yaml);
         if self.prints_offsets || !is_for_programs {
             return Ok(());
         }
-        let json = json!({
+        let mut json = json!({
             "topic": topic,
             "result": self.result(),
             "events": self.tally.written_count,
@@ -205,6 +223,9 @@ impl Deliveries {
             "bytes": self.written_bytes,
             "seconds": self.started.elapsed().as_secs_f64(),
         });
+        for (key, value) in more {
+            json[key] = value;
+        }
         output.print(&Report::new(&json, Page::default()))
     }
 

@@ -16,12 +16,14 @@ mod lines;
 mod places;
 mod reader;
 mod tally;
+mod transaction;
+mod transaction_args;
 
 use std::io::IsTerminal as _;
 use std::sync::Arc;
 
-use client::Producer;
 use client::producer::Record;
+use client::{Client, Producer, TransactionalProducer};
 use lab::load::Pace;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -41,6 +43,7 @@ use deliveries::Deliveries;
 use events::{Events, too_large};
 use input::{Chunk, Reading};
 use places::Place;
+use transaction::Transactions;
 
 /// Sends all events, then prints a summary.
 pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
@@ -55,13 +58,8 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     };
     let request_bytes_max = config.request_bytes_max;
     let client = context.client().await?;
-    let producer = Producer::new(client.clone(), config)?;
-    if let Err(error) = producer.learn(&produce.topic).await {
-        let is_unknown = error.code() == Some(ErrorCode::UnknownTopicOrPartition);
-        let create = format!("create it: kcli topic create {}", produce.topic);
-        let failure = topics::explain(&client, &produce.topic, error).await;
-        return Err(failure.hint_if(is_unknown.then_some(create)));
-    }
+    let producer = Producer::new(client.clone(), config.clone())?;
+    learn(&producer, &client, &produce.topic).await?;
     let events = Arc::new(Events {
         topic: Arc::from(produce.topic.as_str()),
         format,
@@ -69,6 +67,26 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
         request_bytes_max,
         produce,
     });
+    // A dry run must not take the transactional id, which fences its producer.
+    let transaction = events.produce.transaction.config();
+    if let Some(transaction) = transaction.filter(|_| !context.is_dry_run) {
+        let producer = TransactionalProducer::init(client, config, transaction.clone()).await?;
+        if is_prompting {
+            let verb = if events.produce.transaction.abort {
+                "aborts, as does Ctrl-C"
+            } else {
+                "commits, Ctrl-C aborts"
+            };
+            let id = &transaction.transactional_id;
+            context.remark(&format!(
+                "one line is one event of transaction {id}; Ctrl-D {verb}"
+            ));
+        }
+        let chunks = input::start(input, reading, Arc::clone(&events));
+        return Transactions::new(producer, transaction, &events, context)
+            .run(chunks)
+            .await;
+    }
     if is_prompting {
         context.remark("one line is one event; Ctrl-D ends");
     }
@@ -91,7 +109,7 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     // Users who typed the events know which ones they typed.
     let remedy = remedy.filter(|_| !is_prompting);
     sent.map_err(|failure| failure.hint_if(remedy.clone()))?;
-    deliveries.report(&events.topic, &context.output)?;
+    deliveries.report(&events.topic, [], &context.output)?;
     if let Some(remedy) = remedy {
         note(&format!("  hint: {remedy}"));
     }
@@ -100,6 +118,17 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
         (false, Some(exit)) => Err(Failure::reported(exit)),
         (false, None) => Ok(()),
     }
+}
+
+/// Finds the topic, or has it created.
+async fn learn(producer: &Producer, client: &Client, topic: &str) -> Result {
+    let Err(error) = producer.learn(topic).await else {
+        return Ok(());
+    };
+    let is_unknown = error.code() == Some(ErrorCode::UnknownTopicOrPartition);
+    let create = format!("create it: kcli topic create {topic}");
+    let failure = topics::explain(client, topic, error).await;
+    Err(failure.hint_if(is_unknown.then_some(create)))
 }
 
 struct Sending<'a> {

@@ -15,6 +15,9 @@ use crate::{complete, topics, when};
 
 /// Show the first and the next offset of each partition.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "COUNT counts offsets. Markers of transactions, and aborted and compacted events, have one too."
+)]
 pub(crate) struct Offsets {
     /// The topics
     #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]

@@ -5,6 +5,7 @@ mod finding;
 mod levels;
 mod quorum;
 mod replicas;
+mod transactions;
 
 use client::Admin;
 use inspect::Look;
@@ -33,6 +34,7 @@ pub(crate) async fn all(admin: &Admin, look: &Look, context: &Context) -> Vec<Fi
     findings.extend(replicas::leaders(look));
     findings.extend(replicas::spread(look));
     findings.extend(replicas::moves(admin).await);
+    findings.extend(transactions::hanging(admin, look, now_ms).await);
     findings
 }
 

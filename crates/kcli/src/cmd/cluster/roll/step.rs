@@ -58,7 +58,7 @@ impl Stepper<'_> {
                     return drained.map(|()| Turn::NotBegun);
                 }
             }
-            self.restart(member).await?;
+            Box::pin(self.restart(member)).await?;
         }
         self.whole
             .wait(member, self.stays_drained(member.id))

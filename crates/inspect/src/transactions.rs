@@ -1,0 +1,213 @@
+//! The producers of partitions, and which of their open transactions hang.
+//!
+//! A transaction hangs if a partition has it open and no coordinator is going to end it. `read_committed` consumers then
+//! wait there for ever. The coordinators are asked between two looks at the partitions: a transaction that is open in
+//! both looks has not just ended.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
+
+use client::admin::{ActiveProducer, TransactionDescription, TransactionFilter};
+use client::{Admin, Error, Result};
+use types::{ErrorCode, Offset, ProducerId, TimestampMs, TopicPartition};
+
+/// Kafka's default of `transaction.max.timeout.ms`. No coordinator keeps a transaction open for longer.
+pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
+
+/// A producer in one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PartitionProducer {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// What the partition knows of the producer.
+    pub state: ActiveProducer,
+    /// Its open transaction.
+    pub open: Option<Open>,
+}
+
+/// A transaction that is open in a partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Open {
+    /// Its first offset.
+    pub start_offset: Offset,
+    /// The producer's transactional id, if a coordinator tells.
+    pub transactional_id: Option<String>,
+    /// Whether it is going to end.
+    pub fate: Fate,
+}
+
+/// Whether an open transaction is going to end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fate {
+    /// Its coordinator ends it, at its timeout at the latest.
+    Coordinated,
+    /// It stays open until an operator aborts it.
+    Hanging,
+    /// No coordinator names it, but it is young or a coordinator has not answered. Coordinators do not list the ids that
+    /// the user may not describe.
+    Unclaimed,
+}
+
+impl PartitionProducer {
+    /// Whether it has a transaction that hangs.
+    #[must_use]
+    pub fn is_hanging(&self) -> bool {
+        self.open.as_ref().map(|it| it.fate) == Some(Fate::Hanging)
+    }
+}
+
+/// The producers of some partitions.
+#[derive(Debug, Default)]
+pub struct Producers {
+    /// By partition and producer id.
+    pub all: Vec<PartitionProducer>,
+    /// Why partitions are missing.
+    pub failed: Vec<Error>,
+}
+
+/// Where to look, and how to judge.
+#[derive(Debug, Clone, Copy)]
+pub struct Search<'a> {
+    /// The partitions.
+    pub partitions: &'a [TopicPartition],
+    /// The broker whose replicas are asked; `None` for the leaders.
+    pub node_id: Option<i32>,
+    /// A transaction that no coordinator names hangs if its last record is older than this.
+    pub timeout_max: Duration,
+    /// The time of the search.
+    pub now_ms: TimestampMs,
+}
+
+impl Search<'_> {
+    /// The producers, with the fate of each open transaction.
+    ///
+    /// # Errors
+    /// No leader or no coordinator answers.
+    pub async fn run(&self, admin: &Admin) -> Result<Producers> {
+        let mut found = Producers::default();
+        for (partition, states) in self.look(admin, self.partitions).await? {
+            match states {
+                Ok(states) => found.all.extend(states.into_iter().map(|state| {
+                    let partition = partition.clone();
+                    let open = state.transaction_start_offset.map(|start_offset| Open {
+                        start_offset,
+                        transactional_id: None,
+                        fate: Fate::Unclaimed,
+                    });
+                    PartitionProducer {
+                        partition,
+                        state,
+                        open,
+                    }
+                })),
+                Err(error) => found.failed.push(error),
+            }
+        }
+        self.judge(admin, &mut found.all).await?;
+        self.confirm(admin, &mut found.all).await?;
+        Ok(found)
+    }
+
+    async fn look(
+        &self,
+        admin: &Admin,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, Result<Vec<ActiveProducer>>>> {
+        match self.node_id {
+            Some(node_id) => admin.describe_producers_of(node_id, partitions).await,
+            None => admin.describe_producers(partitions).await,
+        }
+    }
+
+    /// Asks the coordinators about the open transactions.
+    async fn judge(&self, admin: &Admin, all: &mut [PartitionProducer]) -> Result<()> {
+        let open = all.iter().filter(|it| it.open.is_some());
+        let producer_ids: BTreeSet<_> = open.map(|it| it.state.producer.id).collect();
+        if producer_ids.is_empty() {
+            return Ok(());
+        }
+        let mut filter = TransactionFilter::default();
+        filter.producer_ids = producer_ids.into_iter().collect();
+        let listing = admin.list_transactions(&filter).await?;
+        let listed = listing.transactions.iter();
+        let ids: HashMap<ProducerId, &str> = listed
+            .map(|it| (it.producer_id, &*it.transactional_id))
+            .collect();
+        let described = match ids.is_empty() {
+            true => BTreeMap::new(),
+            false => {
+                admin
+                    .describe_transactions(&Vec::from_iter(ids.values().copied()))
+                    .await?
+            }
+        };
+        for producer in all {
+            let Some(open) = &mut producer.open else {
+                continue;
+            };
+            let id = ids.get(&producer.state.producer.id).copied();
+            let age_ms = self.now_ms.saturating_sub(producer.state.last_timestamp_ms);
+            let is_old = u128::try_from(age_ms).is_ok_and(|ms| ms > self.timeout_max.as_millis());
+            open.transactional_id = id.map(str::to_owned);
+            open.fate = match id.and_then(|id| described.get(id)) {
+                Some(described) => fate(described, &producer.partition),
+                None if is_old && listing.failed.is_empty() => Fate::Hanging,
+                None => Fate::Unclaimed,
+            };
+        }
+        Ok(())
+    }
+
+    /// Looks again at the transactions that no coordinator has. They may have ended since the first look.
+    async fn confirm(&self, admin: &Admin, all: &mut [PartitionProducer]) -> Result<()> {
+        let is_suspect = |it: &&mut PartitionProducer| {
+            it.open
+                .as_ref()
+                .is_some_and(|open| open.fate != Fate::Coordinated)
+        };
+        let suspects: Vec<_> = all.iter_mut().filter(is_suspect).collect();
+        let mut partitions: Vec<_> = suspects.iter().map(|it| it.partition.clone()).collect();
+        partitions.dedup();
+        if partitions.is_empty() {
+            return Ok(());
+        }
+        let again = self.look(admin, &partitions).await?;
+        for suspect in suspects {
+            let now = again.get(&suspect.partition).cloned().transpose()?;
+            let is_same = |it: &ActiveProducer| {
+                it.producer.id == suspect.state.producer.id
+                    && it.transaction_start_offset == suspect.state.transaction_start_offset
+            };
+            if !now.iter().flatten().any(is_same) {
+                suspect.open = None;
+                suspect.state.transaction_start_offset = None;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn fate(described: &Result<TransactionDescription>, partition: &TopicPartition) -> Fate {
+    match described {
+        Ok(it) if it.partitions.contains(partition) => Fate::Coordinated,
+        Ok(_) => Fate::Hanging,
+        Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => Fate::Hanging,
+        Err(_) => Fate::Unclaimed,
+    }
+}
+
+/// Aborts a producer's transaction in one partition, without its coordinator.
+///
+/// # Errors
+/// As [`Admin::abort_transaction`].
+pub async fn abort_in(
+    admin: &Admin,
+    partition: &TopicPartition,
+    state: &ActiveProducer,
+) -> Result<()> {
+    // A partition that has no marker of the producer yet tells -1, and takes any epoch from 0 on.
+    let coordinator_epoch = state.coordinator_epoch.max(0);
+    admin
+        .abort_transaction(partition, state.producer, coordinator_epoch)
+        .await
+}

@@ -1,0 +1,79 @@
+//! The flags of `kcli produce` for transactions.
+
+use std::time::Duration;
+
+use clap::Args;
+use client::TransactionConfig;
+
+use crate::when;
+
+/// Long enough for a large file or for typing. If kcli is killed, `read_committed` consumers wait this long.
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(5 * 60);
+
+/// Each of these flags turns transactions on.
+#[derive(Debug, Args)]
+pub(super) struct TransactionArgs {
+    /// All events or none: consumers with `read_committed` see them once the input has ended
+    #[arg(long)]
+    transaction: bool,
+    /// The transaction's id, which fences an earlier producer with it [default: a new one]
+    #[arg(long, value_name = "ID")]
+    transactional_id: Option<String>,
+    /// A transaction that is open for longer is aborted [default: 5m]
+    #[arg(long, value_name = "DURATION", value_parser = when::duration)]
+    transaction_timeout: Option<Duration>,
+    /// Several transactions for a long input: one for so many events, or for a time such as 5s
+    #[arg(long, value_name = "N|DURATION", value_parser = every)]
+    pub(super) commit_every: Option<Every>,
+    /// Write the events, then abort their transaction: to see what consumers make of that
+    #[arg(long, conflicts_with = "commit_every")]
+    pub(super) abort: bool,
+}
+
+/// When a transaction is committed before the input ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Every {
+    Events(u64),
+    /// From its first event on.
+    Time(Duration),
+}
+
+impl TransactionArgs {
+    /// `None` without any of the flags.
+    pub(super) fn config(&self) -> Option<TransactionConfig> {
+        let has_value = self.transactional_id.is_some()
+            || self.transaction_timeout.is_some()
+            || self.commit_every.is_some();
+        (self.transaction || self.abort || has_value).then(|| {
+            let new_id = || format!("kcli-{:016x}", rand::random::<u64>());
+            let id = self.transactional_id.clone().unwrap_or_else(new_id);
+            let mut config = TransactionConfig::new(id);
+            config.timeout = self.transaction_timeout.unwrap_or(TIMEOUT_DEFAULT);
+            config
+        })
+    }
+}
+
+fn every(text: &str) -> Result<Every, String> {
+    match (text.parse(), when::duration(text)) {
+        (Ok(count @ 1..), _) => Ok(Every::Events(count)),
+        (Err(_), Ok(time)) if !time.is_zero() => Ok(Every::Time(time)),
+        _ => Err("write a number of events or a time, for example 1000 or 5s".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bare_number_counts_events() {
+        assert_eq!(every("5"), Ok(Every::Events(5)));
+        assert_eq!(every("5s"), Ok(Every::Time(Duration::from_secs(5))));
+        assert!(
+            ["0", "0s", "-1", "often"]
+                .iter()
+                .all(|it| every(it).is_err())
+        );
+    }
+}

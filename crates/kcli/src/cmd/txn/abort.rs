@@ -1,0 +1,184 @@
+//! `kcli txn abort`: through the coordinator by id, or with a marker in one partition.
+
+use clap::{ArgGroup, Args};
+use clap_complete::ArgValueCompleter;
+use client::Admin;
+use inspect::transactions::{Fate, PartitionProducer, abort_in};
+use types::Offset;
+
+use super::producers::{name, search};
+use super::words::{ONGOING, explain, is_open};
+use crate::cmd::partition::names::{self, Name};
+use crate::complete;
+use crate::context::Context;
+use crate::failure::{Failure, Result};
+use crate::items::{self, Item};
+
+const EXAMPLES: &str = "\
+Examples:
+  kcli txn abort orders-1                        in all its partitions; its producer is fenced
+  kcli txn abort --hanging                       all that `kcli txn producers --hanging` finds
+  kcli txn abort -p cities/0 --start-offset 42   one hanging transaction
+
+The last two write an abort marker into a partition, without the coordinator. That is refused for a \
+transaction that a coordinator still has: it could be committed, and would lack that partition's events.";
+
+/// Abort an open or hanging transaction.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, group(ArgGroup::new("which").required(true)))]
+pub(crate) struct Abort {
+    /// Transactional ids whose open transaction is aborted, and whose producer is fenced
+    #[arg(value_name = "ID", group = "which", add = ArgValueCompleter::new(complete::transactional_ids))]
+    ids: Vec<String>,
+    /// All hanging transactions
+    #[arg(long, group = "which")]
+    hanging: bool,
+    /// The transaction that begins at this offset of the partition
+    #[arg(long, value_name = "OFFSET", group = "which", requires = "partition")]
+    start_offset: Option<Offset>,
+    /// Where to look for hanging transactions
+    #[arg(
+        short = 'p',
+        long,
+        value_name = "TOPIC[/N]",
+        conflicts_with = "ids",
+        value_parser = names::parse,
+        add = ArgValueCompleter::new(complete::partitions)
+    )]
+    partition: Option<Name>,
+    /// With --start-offset: write the marker even if the transaction may not hang
+    #[arg(long, conflicts_with_all = ["ids", "hanging"])]
+    force: bool,
+}
+
+/// Asks, and aborts.
+pub(crate) async fn run(abort: Abort, context: &Context) -> Result {
+    if abort.start_offset.is_some() && abort.partition.as_ref().is_some_and(Name::is_topic) {
+        return Err(Failure::usage(
+            "--start-offset belongs to one partition: write -p TOPIC/N",
+        ));
+    }
+    let admin = context.admin().await?;
+    if !abort.ids.is_empty() {
+        return fence(&admin, &abort.ids, context).await;
+    }
+    let mut found = search(&admin, abort.partition.as_slice(), context).await?;
+    match abort.start_offset {
+        None => found.all.retain(PartitionProducer::is_hanging),
+        Some(offset) => {
+            if let Some(error) = found.failed.pop() {
+                return Err(error.into());
+            }
+            found
+                .all
+                .retain(|it| it.state.transaction_start_offset == Some(offset));
+            check(found.all.first(), offset, abort.force)?;
+        }
+    }
+    let unseen = found.failed.into_iter();
+    let unseen = unseen
+        .map(|error| Item::failed("-", error.into()))
+        .collect();
+    write_markers(&admin, &abort, found.all, unseen, context).await
+}
+
+/// Refuses a marker for a transaction that does not hang.
+fn check(found: Option<&PartitionProducer>, offset: Offset, is_forced: bool) -> Result {
+    let Some(open) = found.and_then(|it| it.open.as_ref()) else {
+        let failure = Failure::failed(format!("no open transaction begins at offset {offset}"));
+        return Err(failure.hint("see `kcli txn producers --open`"));
+    };
+    let failure = match (open.fate, &open.transactional_id) {
+        _ if is_forced => return Ok(()),
+        (Fate::Hanging, _) => return Ok(()),
+        (Fate::Coordinated, Some(id)) => Failure::failed(format!(
+            "the transaction at offset {offset} does not hang: the coordinator of {id} has it open"
+        ))
+        .hint(format!("abort it in all its partitions: kcli txn abort {id}")),
+        _ => Failure::failed(format!(
+            "the transaction at offset {offset} may not hang: a coordinator may have it, and not tell"
+        ))
+        .hint("ask as a user who may describe all transactional ids, while all brokers are up"),
+    };
+    Err(failure.hint("--force aborts it in this partition alone, whatever becomes of it in others"))
+}
+
+async fn write_markers(
+    admin: &Admin,
+    abort: &Abort,
+    mut producers: Vec<PartitionProducer>,
+    mut items: Vec<Item>,
+    context: &Context,
+) -> Result {
+    if producers.is_empty() && items.is_empty() {
+        context.remark("no transaction hangs");
+    }
+    if !producers.is_empty() && !context.is_dry_run {
+        let places = producers.iter().map(|it| {
+            let offset = it.state.transaction_start_offset.unwrap_or_default();
+            format!("{} from offset {offset}", name(&it.partition))
+        });
+        let places = places.collect::<Vec<_>>().join(", ");
+        context
+            .confirm(&format!("abort what is open in {places}"))
+            .await?;
+        // The question may have stood for minutes, and a marker would abort the producer's next transaction.
+        let now = search(admin, abort.partition.as_slice(), context)
+            .await?
+            .all;
+        let is_same = |it: &PartitionProducer| {
+            let mut all = now.iter();
+            all.any(|now| (&now.partition, &now.open) == (&it.partition, &it.open))
+        };
+        for changed in producers.extract_if(.., |it| !is_same(it)) {
+            let name = name(&changed.partition);
+            let message =
+                format!("{name}: the transaction has changed meanwhile, and is left alone");
+            items.push(Item::failed(name, Failure::failed(message)));
+        }
+    }
+    for PartitionProducer {
+        partition, state, ..
+    } in &producers
+    {
+        let item = match context.is_dry_run {
+            true => Item::done(name(partition), "would be aborted"),
+            false => match abort_in(admin, partition, state).await {
+                Ok(()) => Item::done(name(partition), "aborted"),
+                Err(error) => Item::failed(name(partition), error.into()),
+            },
+        };
+        let item = item.with("PRODUCER ID", state.producer.id.0);
+        items.push(item.with("START OFFSET", state.transaction_start_offset));
+    }
+    items::finish(context, "PARTITION", &items)
+}
+
+/// Fences the producers that have a transaction open. The others are left alone.
+async fn fence(admin: &Admin, ids: &[String], context: &Context) -> Result {
+    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
+    let (mut items, mut open) = (Vec::new(), Vec::new());
+    for (id, described) in admin.describe_transactions(&ids).await? {
+        match described {
+            Err(error) => items.push(Item::failed(id, explain(error))),
+            Ok(it) if it.state == ONGOING => open.push(id),
+            Ok(it) if is_open(&it.state) => items.push(Item::done(id, "is ending already")),
+            Ok(_) => items.push(Item::done(id, "nothing is open")),
+        }
+    }
+    if !open.is_empty() && !context.is_dry_run {
+        let ids = open.join(", ");
+        let what = format!("fence the producer of {ids}, and abort its open transaction");
+        context.confirm(&what).await?;
+    }
+    for id in open {
+        items.push(match context.is_dry_run {
+            true => Item::done(id, "would be fenced"),
+            false => match admin.fence_producer(&id).await {
+                Ok(_next) => Item::done(id, "fenced"),
+                Err(error) => Item::failed(id, error.into()),
+            },
+        });
+    }
+    items::finish(context, "TRANSACTIONAL ID", &items)
+}

@@ -1,0 +1,70 @@
+//! `kcli txn describe`.
+
+use clap::Args;
+use clap_complete::ArgValueCompleter;
+use client::admin::TransactionDescription;
+use serde_json::json;
+
+use super::words::{explain, is_open, state_fact, tell_missing};
+use crate::context::Context;
+use crate::failure::Result;
+use crate::output::{Cell, Rows, fact};
+use crate::{complete, quantity, when};
+
+/// Show the last transaction of an id.
+#[derive(Debug, Args)]
+#[command(after_help = "PARTITIONS are those that have no marker of the transaction yet.")]
+pub(crate) struct Describe {
+    /// The transactional ids
+    #[arg(required = true, value_name = "ID", add = ArgValueCompleter::new(complete::transactional_ids))]
+    ids: Vec<String>,
+}
+
+/// Shows them.
+pub(crate) async fn run(describe: Describe, context: &Context) -> Result {
+    let admin = context.admin().await?;
+    let ids: Vec<&str> = describe.ids.iter().map(String::as_str).collect();
+    let (mut found, mut failures) = (Vec::new(), Vec::new());
+    for described in admin.describe_transactions(&ids).await?.into_values() {
+        match described {
+            Ok(description) => found.push(description),
+            Err(error) => failures.push(explain(error)),
+        }
+    }
+    if found.is_empty() && failures.len() == 1 {
+        return Err(failures.remove(0));
+    }
+    context
+        .output
+        .print(&rows(context.now_ms()).report(&found))?;
+    tell_missing(failures)
+}
+
+fn rows<'a>(now_ms: i64) -> Rows<'a, TransactionDescription> {
+    Rows::new(|it: &TransactionDescription| it.transactional_id.clone())
+        .text("TRANSACTIONAL ID", "transactionalId", |it| {
+            fact(&it.transactional_id)
+        })
+        .text("STATE", "state", |it| state_fact(&it.state))
+        .number("OPEN FOR", "openForMs", move |it| {
+            let since = it.start_time_ms.filter(|_| is_open(&it.state));
+            fact(since.map(|ms| (now_ms - ms).max(0)))
+                .shown(Cell::optional(since.map(|ms| when::age(ms, now_ms))))
+        })
+        .number("TIMEOUT", "timeoutMs", |it| {
+            let ms = it.timeout.as_millis();
+            fact(ms).shown(quantity::duration(it.timeout))
+        })
+        .number("PRODUCER", "producerId", |it| fact(it.producer.id.0))
+        .number("EPOCH", "producerEpoch", |it| fact(it.producer.epoch.0))
+        .number("COORDINATOR", "coordinator", |it| fact(it.coordinator))
+        .text("PARTITIONS", "partitions", |it| {
+            let all = it.partitions.iter();
+            let objects = all.map(|it| json!({"topic": &*it.topic, "partition": it.partition}));
+            let names: Vec<_> = it.partitions.iter().map(super::producers::name).collect();
+            fact(objects.collect::<Vec<_>>()).shown(Cell::list(&names))
+        })
+        .wide("BEGAN", "began", |it| {
+            fact(it.start_time_ms.map(when::display))
+        })
+}

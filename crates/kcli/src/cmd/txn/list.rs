@@ -1,0 +1,66 @@
+//! `kcli txn list`.
+
+use std::time::Duration;
+
+use clap::Args;
+use client::admin::{ListedTransaction, TransactionFilter};
+
+use super::words::{STATES, is_open, state_fact, tell_missing};
+use crate::context::Context;
+use crate::failure::{Failure, Result};
+use crate::output::{Cell, Rows, fact};
+use crate::when;
+use crate::wording::known_state;
+
+const EXAMPLES: &str = "\
+Examples:
+  kcli txn list                                      each id, with the state of its last transaction
+  kcli txn list --state ongoing --older-than 1m      what holds read_committed consumers back
+
+A hanging transaction is one that no coordinator has, so it is not here: see `kcli txn producers --hanging`.";
+
+/// List transactional ids.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct List {
+    /// Only ids in these states: ongoing, complete-commit, complete-abort, empty …
+    #[arg(long, value_name = "STATE", value_delimiter = ',', value_parser = |text: &str| known_state(STATES, text))]
+    state: Vec<String>,
+    /// Only ids whose last transaction began longer ago: 30s, 5m
+    #[arg(long, value_name = "DURATION", value_parser = when::duration)]
+    older_than: Option<Duration>,
+    /// Only ids that match this regular expression as a whole
+    #[arg(long, value_name = "REGEX")]
+    regex: Option<String>,
+}
+
+/// Lists them.
+pub(crate) async fn run(list: List, context: &Context) -> Result {
+    let admin = context.admin().await?;
+    let mut filter = TransactionFilter::default();
+    (filter.states, filter.older_than, filter.pattern) = (list.state, list.older_than, list.regex);
+    let listing = admin.list_transactions(&filter).await?;
+    let open = listing.transactions.iter().filter(|it| is_open(&it.state));
+    let open: Vec<&str> = open.map(|it| &*it.transactional_id).collect();
+    let described = admin.describe_transactions(&open).await?;
+    let now_ms = context.now_ms();
+    let rows = Rows::new(|it: &ListedTransaction| it.transactional_id.clone())
+        .text("TRANSACTIONAL ID", "transactionalId", |it| {
+            fact(&it.transactional_id)
+        })
+        .text("STATE", "state", |it| state_fact(&it.state))
+        .number("OPEN FOR", "openForMs", |it| {
+            let described = described.get(&it.transactional_id);
+            let since = described.and_then(|it| it.as_ref().ok()?.start_time_ms);
+            fact(since.map(|ms| (now_ms - ms).max(0)))
+                .shown(Cell::optional(since.map(|ms| when::age(ms, now_ms))))
+        })
+        .number("PRODUCER", "producerId", |it| fact(it.producer_id.0))
+        .number("COORDINATOR", "coordinator", |it| fact(it.coordinator));
+    context.output.print(&rows.report(&listing.transactions))?;
+    tell_missing(listing.failed.iter().map(|(node_id, error)| {
+        Failure::failed(format!(
+            "transactions of broker {node_id} are missing: {error}"
+        ))
+    }))
+}

@@ -1,0 +1,132 @@
+//! `kcli txn producers`.
+
+use clap::Args;
+use clap_complete::ArgValueCompleter;
+use client::Admin;
+use inspect::transactions::{self, Fate, PartitionProducer, Search, TIMEOUT_MAX};
+use types::TopicPartition;
+
+use super::words::tell_missing;
+use crate::cmd::partition::names::{self, Name};
+use crate::context::Context;
+use crate::exit::Exit;
+use crate::failure::{Failure, Result};
+use crate::output::{Cell, Page, Report, Rows, Tone, fact};
+use crate::{complete, when};
+
+const EXAMPLES: &str = "\
+Examples:
+  kcli txn producers cities/0          all producers that the partition remembers
+  kcli txn producers cities --open     why read_committed consumers of the topic wait
+  kcli txn producers --hanging         in all topics; the exit code is 10 if there are any
+
+TRANSACTION is one of:
+  open        its coordinator ends it, at its timeout at the latest
+  hanging     no coordinator is going to end it: see `kcli txn abort --hanging`
+  unclaimed   no coordinator names it to this user. It counts as hanging 15 minutes after its last event";
+
+/// Show who writes to partitions, and find hanging transactions.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Producers {
+    /// Topics or partitions; all if none is given
+    #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
+    partitions: Vec<Name>,
+    /// Only producers with an open transaction
+    #[arg(long)]
+    open: bool,
+    /// Only producers with a hanging transaction
+    #[arg(long, conflicts_with = "open")]
+    hanging: bool,
+}
+
+/// Shows them.
+pub(crate) async fn run(producers: Producers, context: &Context) -> Result {
+    let admin = context.admin().await?;
+    let mut found = search(&admin, &producers.partitions, context).await?;
+    found.all.retain(|it| !producers.open || it.open.is_some());
+    found.all.retain(|it| !producers.hanging || it.is_hanging());
+    if found.all.is_empty() && found.failed.is_empty() {
+        context.remark(match (producers.open, producers.hanging) {
+            (_, true) => "no transaction hangs",
+            (true, _) => "no transaction is open",
+            _ => "no producer is remembered",
+        });
+    }
+    let rows = rows(context.now_ms());
+    let page = Page::unless_empty(rows.table(&found.all), &context.output);
+    context
+        .output
+        .print(&Report::new(&rows.objects(&found.all), page))?;
+    tell_missing(found.failed.into_iter().map(Failure::from))?;
+    match producers.hanging && !found.all.is_empty() {
+        true => Err(Failure::reported(Exit::Unhealthy)),
+        false => Ok(()),
+    }
+}
+
+/// The producers of these partitions, or of all. A partition without a leader is reported, not waited for.
+pub(super) async fn search(
+    admin: &Admin,
+    names: &[Name],
+    context: &Context,
+) -> Result<transactions::Producers> {
+    let (cluster, partitions) = names::resolve(admin, names).await?;
+    let (partitions, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|key| {
+        let topic = cluster.topics.get(&key.topic);
+        topic
+            .and_then(|it| it.partition(key.partition))
+            .is_some_and(|it| it.has_leader())
+    });
+    let search = Search {
+        partitions: &partitions,
+        node_id: None,
+        timeout_max: TIMEOUT_MAX,
+        now_ms: context.now_ms(),
+    };
+    let mut found = search.run(admin).await?;
+    found.failed.extend(leaderless.iter().map(|key| {
+        let code = types::ErrorCode::LeaderNotAvailable.to_wire();
+        client::Error::refused(code, None, format!("describe the producers of {key}"))
+    }));
+    Ok(found)
+}
+
+/// A partition as the command line takes it.
+pub(super) fn name(partition: &TopicPartition) -> String {
+    format!("{}/{}", partition.topic, partition.partition)
+}
+
+fn rows<'a>(now_ms: i64) -> Rows<'a, PartitionProducer> {
+    Rows::new(|it: &PartitionProducer| name(&it.partition))
+        .text("TOPIC", "topic", |it| fact(&*it.partition.topic))
+        .number("PARTITION", "partition", |it| fact(it.partition.partition))
+        .number("PRODUCER", "producerId", |it| fact(it.state.producer.id.0))
+        .number("EPOCH", "producerEpoch", |it| {
+            fact(it.state.producer.epoch.0)
+        })
+        .number("IDLE FOR", "lastTimestampMs", move |it| {
+            let last = Some(it.state.last_timestamp_ms).filter(|ms| *ms >= 0);
+            fact(last).shown(Cell::optional(last.map(|ms| when::age(ms, now_ms))))
+        })
+        .text("TRANSACTION", "transaction", |it| {
+            match it.open.as_ref().map(|it| it.fate) {
+                None => fact(()),
+                Some(Fate::Coordinated) => fact("open"),
+                Some(Fate::Hanging) => fact("hanging").toned(Tone::Bad),
+                Some(Fate::Unclaimed) => fact("unclaimed").toned(Tone::Warn),
+            }
+        })
+        .number("START OFFSET", "startOffset", |it| {
+            fact(it.open.as_ref().map(|it| it.start_offset))
+        })
+        .text("TRANSACTIONAL ID", "transactionalId", |it| {
+            fact(it.open.as_ref().and_then(|it| it.transactional_id.as_ref()))
+        })
+        .wide("LAST SEQUENCE", "lastSequence", |it| {
+            fact(it.state.last_sequence)
+        })
+        .wide("COORDINATOR EPOCH", "coordinatorEpoch", |it| {
+            fact(it.state.coordinator_epoch)
+        })
+}
