@@ -18,7 +18,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 const READY_WITHIN: Duration = Duration::from_secs(90);
 
 /// Failure detection is quicker than by default, so that tests are. There are rules, and the tests may do everything.
-const PROPERTIES: [(&str, &str); 12] = [
+const PROPERTIES: [(&str, &str); 14] = [
     (
         "authorizer.class.name",
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -29,6 +29,9 @@ const PROPERTIES: [(&str, &str); 12] = [
     ("offsets.topic.replication.factor", "1"),
     ("transaction.state.log.replication.factor", "1"),
     ("transaction.state.log.min.isr", "1"),
+    ("transaction.state.log.num.partitions", "3"),
+    // So that a test can make a transaction hang.
+    ("transaction.partition.verification.enable", "false"),
     ("broker.session.timeout.ms", "3000"),
     ("broker.heartbeat.interval.ms", "500"),
     ("group.initial.rebalance.delay.ms", "100"),
@@ -37,7 +40,7 @@ const PROPERTIES: [(&str, &str); 12] = [
 ];
 
 /// Runs what the laboratory does, for tests that are not asynchronous.
-static RUNTIME: LazyLock<tokio::runtime::Runtime> = LazyLock::new(|| {
+pub(crate) static RUNTIME: LazyLock<tokio::runtime::Runtime> = LazyLock::new(|| {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(1).enable_all().build();
     runtime.expect("a runtime")

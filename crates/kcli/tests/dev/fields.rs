@@ -68,6 +68,10 @@ const LINES: &[&str] = &[
     "topic offsets t",
     "topic offsets t --at end",
     "topic trim t --before end --dry-run --yes",
+    "txn abort x --dry-run",
+    "txn describe x",
+    "txn list",
+    "txn producers t",
     "version",
 ];
 
@@ -83,6 +87,8 @@ pub(crate) fn stay(binary: &Path) {
     cluster
         .kcli("consume t -g idle --from-beginning -n 300")
         .ok();
+    std::fs::write(cluster.path("line"), "a\n").expect("written");
+    cluster.kcli("produce t line --transactional-id x").ok();
     let mut member = member(&cluster);
     let mut promises = Promises::new();
     for line in LINES {

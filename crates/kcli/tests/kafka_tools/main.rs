@@ -84,6 +84,9 @@ fn layout() -> Layout {
         ("group.initial.rebalance.delay.ms", "100"),
         ("offsets.topic.num.partitions", "1"),
         ("offsets.topic.replication.factor", "1"),
+        ("transaction.state.log.num.partitions", "1"),
+        ("transaction.state.log.replication.factor", "1"),
+        ("transaction.state.log.min.isr", "1"),
         (
             "authorizer.class.name",
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

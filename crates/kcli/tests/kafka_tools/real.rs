@@ -43,6 +43,10 @@ const CLASSES: &[(&str, &str)] = &[
     ),
     ("kafka-storage", "kafka.tools.StorageTool"),
     ("kafka-topics", "org.apache.kafka.tools.TopicCommand"),
+    (
+        "kafka-transactions",
+        "org.apache.kafka.tools.TransactionsCommand",
+    ),
 ];
 
 /// The running virtual machine, which ends when this is dropped.

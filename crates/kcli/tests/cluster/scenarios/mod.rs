@@ -5,6 +5,7 @@ mod admin;
 mod configs;
 mod errors;
 mod events;
+mod exactly_once;
 mod failover;
 mod files;
 mod groups;
@@ -16,6 +17,7 @@ mod reading;
 mod reliability;
 mod safety;
 mod tokens;
+mod transactions;
 
 use crate::target::Cluster;
 
@@ -177,6 +179,19 @@ scenarios! {
         a_batch_too_large_for_the_topic_is_divided,
         large_events_pass,
         perf_measures_both_ways,
+    }
+    transactions::{
+        a_transaction_shows_all_its_events_or_none,
+        a_long_input_is_committed_in_parts,
+        ctrl_c_and_the_timeout_abort,
+        an_open_transaction_is_shown_and_aborted_by_its_id,
+        a_hanging_transaction_is_found_and_aborted,
+    }
+    exactly_once::{
+        each_record_is_copied_once_despite_aborts,
+        a_refused_record_dooms_its_transaction_and_no_other,
+        a_newer_producer_fences_the_older_one,
+        offsets_are_refused_after_partitions_have_moved,
     }
     files::{
         dump_log_reads_the_brokers_segments,
