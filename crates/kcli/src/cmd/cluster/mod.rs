@@ -11,7 +11,7 @@ mod members;
 mod replace;
 mod roll;
 mod settings;
-mod upgrade;
+pub(crate) mod upgrade;
 mod whole;
 
 use clap::Subcommand;

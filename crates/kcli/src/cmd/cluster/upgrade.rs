@@ -26,7 +26,7 @@ For the end of an upgrade, when every node runs the new version. There is no way
 /// The features that belong to the version of the servers. Other features are the operator's choice and stay.
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
 /// The level of `raudal.version` that brings transactions.
-const TRANSACTIONS_SINCE: i16 = 7;
+pub(crate) const TRANSACTIONS_SINCE: i16 = 7;
 /// They begin with the protocol that new clusters have. From then on its level is the operator's choice.
 const TRANSACTION_VERSION: (&str, i16) = ("transaction.version", 2);
 /// Kafka's upgrade type that never lowers a level.

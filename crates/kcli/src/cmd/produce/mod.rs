@@ -70,6 +70,7 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     // A dry run must not take the transactional id, which fences its producer.
     let transaction = events.produce.transaction.config();
     if let Some(transaction) = transaction.filter(|_| !context.is_dry_run) {
+        transaction::check_level(&client).await?;
         let producer = TransactionalProducer::init(client, config, transaction.clone()).await?;
         if is_prompting {
             let verb = if events.produce.transaction.abort {

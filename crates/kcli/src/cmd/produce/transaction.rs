@@ -6,7 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{TransactionConfig, TransactionError, TransactionalProducer};
+use client::{Admin, Client, TransactionConfig, TransactionError, TransactionalProducer};
+use inspect::RAUDAL_VERSION;
 use lab::load::Pace;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -17,6 +18,7 @@ use super::events::{Events, too_large};
 use super::input::Chunk;
 use super::places::Place;
 use super::transaction_args::Every;
+use crate::cmd::cluster::upgrade::TRANSACTIONS_SINCE;
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
@@ -26,6 +28,18 @@ use crate::quantity;
 /// Ctrl-C also ends the program that writes into a pipe, and the end of the input may be noticed before the signal. Half
 /// an input must not be committed, so the signal is waited for.
 const INTERRUPT_WITHIN: Duration = Duration::from_millis(50);
+
+/// Brokers from before transactions refuse every transactional id as if a rule were missing.
+pub(super) async fn check_level(client: &Client) -> Result {
+    let versions = Admin::new(client.clone()).api_versions(None).await?;
+    match versions.finalized_features.get(RAUDAL_VERSION) {
+        Some(level) if *level < TRANSACTIONS_SINCE => Err(Failure::failed(format!(
+            "transactions need {RAUDAL_VERSION} {TRANSACTIONS_SINCE}, and the cluster has {level}"
+        ))
+        .hint("upgrade all nodes, then: kcli cluster upgrade")),
+        _ => Ok(()),
+    }
+}
 
 /// Writes events in transactions.
 pub(super) struct Transactions<'a> {
