@@ -32,6 +32,12 @@ impl ProducerIds {
         self.block.lock().next().map(ProducerId)
     }
 
+    /// A test has no controller.
+    #[cfg(test)]
+    pub(crate) fn give(&self, block: Range<i64>) {
+        *self.block.lock() = block;
+    }
+
     /// Reserves a new block, unless the current one has ids left.
     ///
     /// # Errors

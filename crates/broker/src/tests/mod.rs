@@ -26,6 +26,7 @@ mod produce;
 mod read_committed;
 mod replicas;
 mod settings;
+mod transactions;
 mod who_leads;
 
 use std::collections::BTreeMap;

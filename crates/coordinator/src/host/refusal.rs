@@ -84,11 +84,11 @@ pub(super) const fn needs_name(request: &Request) -> bool {
         | Request::Sync(_)
         | Request::Heartbeat(_)
         | Request::Leave(_)
+        | Request::TxnOffsetCommit { .. }
         | Request::OffsetDelete(_)
         | Request::ConsumerDescribe(_) => true,
         Request::ConsumerHeartbeat(_)
         | Request::OffsetCommit(_)
-        | Request::TxnOffsetCommit { .. }
         | Request::OffsetFetch { .. }
         | Request::Delete(_)
         | Request::Describe(_) => false,
