@@ -67,6 +67,7 @@ CASES = {
     "FilesRunningOut": (6, {"process_open_fds": (81, 79), "process_max_fds": (100, 100)}),
     "GroupLagGrowing": (20, {LAG: ("100+10x20", "900-10x20"), AGE: (90, 90), MEMBERS: (1, 1)}),
     "GroupWithoutMembers": (20, {LAG: (5, 5), MEMBERS: ("1 0x19", 0)}),
+    "TransactionHanging": (5, {REPLICAS + "partitionswithlatetransactionscount": (1, "0x4 1")}),
     "TopicSilent": (
         30,
         {RECORDS + '{topic="t"}': ("0+600x10 6000x19", "0+600x30"), RECORDS: ("0+600x10 6000x19", "0+600x10 6000x19")},

@@ -16,6 +16,7 @@ mod process;
 mod replicas;
 mod sampler;
 mod scrape;
+mod transactions;
 
 pub use process::Process;
 pub(crate) use sampler::Sampler;

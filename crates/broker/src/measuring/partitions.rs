@@ -17,12 +17,13 @@ const OF_LOG: [(&Family, Figure); 3] = [
 
 /// What one broker tells.
 #[rustfmt::skip] // One family, one line.
-const OF_WHOLE: [(&Family, Figure); 12] = [
+const OF_WHOLE: [(&Family, Figure); 13] = [
     (&names::AT_MIN_ISR, |it| Some(it.is_at_min_isr().into())),
     (&names::UNDER_MIN_ISR, |it| Some(it.is_under_min_isr().into())),
     (&names::UNDER_REPLICATED, |it| Some(is_under_replicated(it.registration).into())),
     (&names::REPLICAS, |it| Some(it.registration.replicas.len().into())),
     (&names::IN_SYNC, |it| Some(it.registration.isr.len().into())),
+    (&names::UNSTABLE, |it| Some((it.high_watermark? - it.log?.last_stable_offset).max(0).into())),
     (&names::CURRENT_OFFSET, |it| Some(it.high_watermark?.into())),
     (&names::OLDEST_OFFSET, |it| Some(it.high_watermark.and(it.log)?.start_offset.into())),
     (&names::LEADER, |it| Some(it.registration.leader.unwrap_or(NodeId::NONE).0.into())),

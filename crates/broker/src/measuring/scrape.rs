@@ -9,7 +9,7 @@ use tokio::runtime::{Handle, RuntimeMetrics};
 use tokio::sync::watch;
 
 use super::replicas::Census;
-use super::{cluster, disks, lag, partitions};
+use super::{cluster, disks, lag, partitions, transactions};
 use crate::lifecycle::stage::Stage;
 use crate::measured::limit;
 use crate::state::BrokerState;
@@ -95,6 +95,7 @@ impl Source for Scrape {
         let tells_of_cluster = cluster::is_told_here(state, &image);
         let census = Census::take(state, &image, tells_of_cluster);
         census.write(state, page);
+        transactions::write(state, page, &census.partitions);
         disks::write(state, page, census.log_bytes());
         let mut topic_count = census.topics.len();
         if tells_of_cluster {

@@ -81,7 +81,7 @@ impl Partition {
 
     /// End (exclusive) of what `read_committed` consumers may read here, leader or not. `None` where
     /// [`inspect`](Self::inspect) has nothing.
-    #[cfg_attr(not(test), allow(dead_code, reason = "for metrics"))]
+    #[cfg(test)]
     pub(crate) fn last_stable_offset(&self) -> Option<Offset> {
         Some(self.inspect()?.last_stable_offset)
     }

@@ -28,10 +28,8 @@ pub(crate) struct LogFigures {
     pub(crate) start_offset: Offset,
     /// Exclusive.
     pub(crate) end_offset: Offset,
-    #[cfg_attr(not(test), allow(dead_code, reason = "for metrics"))]
     pub(crate) last_stable_offset: Offset,
     /// When the oldest open transaction began.
-    #[cfg_attr(not(test), allow(dead_code, reason = "for metrics"))]
     pub(crate) oldest_transaction_ms: Option<TimestampMs>,
 }
 

@@ -1,7 +1,7 @@
 //! What a shard of transactions asks of this broker.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 use coordinator::Now;
 use coordinator::handover::KeyAndValue;
@@ -25,8 +25,6 @@ pub(super) struct Chores {
     pub(super) markers: Mutex<Vec<(Arc<Hosted<Transactions>>, Markers)>>,
     pub(super) has_markers: Notify,
     pub(super) lacks_producer_ids: Notify,
-    /// Transactions that have passed their timeout, since the broker started.
-    pub(super) timed_out_count: AtomicU64,
 }
 
 /// This broker, as one of its shards sees it while a thread has the shard's lock.
@@ -90,10 +88,7 @@ impl Host for Broker<'_> {
     }
 
     fn on_timed_out(&mut self, id: &str, aborted: &Transaction) {
-        self.transactions
-            .chores
-            .timed_out_count
-            .fetch_add(1, Ordering::Relaxed);
+        self.transactions.timed_out.fetch_add(1, Ordering::Relaxed);
         let (producer_id, timeout_ms) = (aborted.producer.id, aborted.timeout_ms);
         info!(transactional_id = ?id, %producer_id, timeout_ms, "a transaction has passed its timeout and is aborted");
     }

@@ -1,6 +1,7 @@
 //! All shards of transactions on this broker.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use config::server::ServerConfig;
@@ -26,6 +27,7 @@ pub(crate) struct Transactions {
     pub(super) producer_ids: Arc<ProducerIds>,
     pub(super) chores: Chores,
     pub(super) peers: Peers,
+    pub(super) timed_out: AtomicU64,
     settings: Settings,
     load_buffer_bytes: i32,
 }
@@ -41,6 +43,7 @@ impl Transactions {
             producer_ids,
             chores: Chores::default(),
             peers: Peers::default(),
+            timed_out: AtomicU64::new(0),
             settings: Settings {
                 timeout_max: config.transactions.transaction_max_timeout,
                 id_expiration: config.transactions.transactional_id_expiration,
@@ -95,6 +98,11 @@ impl Transactions {
             });
         }
         result
+    }
+
+    /// Transactions that have passed their timeout, since the broker started.
+    pub(crate) fn timed_out_count(&self) -> u64 {
+        self.timed_out.load(Ordering::Relaxed)
     }
 
     /// Another image is shown.

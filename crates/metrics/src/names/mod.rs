@@ -36,6 +36,7 @@ pub mod requests;
 #[cfg(test)]
 mod tests;
 pub mod traffic;
+pub mod transactions;
 
 /// The tables, each under its heading in the manual.
 pub const TABLES: &[(&str, &[&Family])] = &[
@@ -46,6 +47,7 @@ pub const TABLES: &[(&str, &[&Family])] = &[
     ("Partitions", partitions::ALL),
     ("Cluster", cluster::ALL),
     ("Consumer groups", groups::ALL),
+    ("Transactions", transactions::ALL),
     ("Disks", disks::ALL),
     ("Controller", controller::ALL),
     ("Quorum", quorum::ALL),

@@ -127,6 +127,9 @@ alerts! {
     GroupWithoutMembers warning "15m"
         "sum by (job, consumergroup) (kafka_consumergroup_lag_sum{@}) > 0 and max by (job, consumergroup) (kafka_consumergroup_members{@}) == 0 and max by (job, consumergroup) (max_over_time(kafka_consumergroup_members{@}[6h])) > 0"
         "Group {{ $labels.consumergroup }} has lost its members, and {{ $value }} records wait for it.";
+    TransactionHanging warning "1m"
+        "kafka_server_replicamanager_partitionswithlatetransactionscount{@} > 0"
+        "A transaction has outlived every timeout in {{ $value }} partitions of {{ $labels.instance }}.";
     TopicSilent info "5m"
         "sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@,topic!~\"|__.*\"}[10m])) == 0 and sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@}[1h])) > 0.1"
         "Topic {{ $labels.topic }} gets no records any more.";
