@@ -66,6 +66,8 @@ pub(crate) struct Hosted<C: Coordinator> {
     is_over: AtomicBool,
     /// When the shard wants to be looked at, in monotonic nanoseconds; `u64::MAX` for never.
     due: AtomicU64,
+    /// When an append has last failed. Monotonic. Innermost lock.
+    pub(super) failed_at: Mutex<Option<Duration>>,
 }
 
 impl<C: Coordinator> fmt::Debug for Hosted<C> {
@@ -95,6 +97,7 @@ impl<C: Coordinator> Hosted<C> {
             applied_high_watermark: AtomicI64::new(0),
             is_over: AtomicBool::new(false),
             due: AtomicU64::new(u64::MAX),
+            failed_at: Mutex::new(None),
         })
     }
 

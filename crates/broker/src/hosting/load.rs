@@ -57,6 +57,17 @@ impl<C: Coordinator> Shards<C> {
         self.start_thread();
     }
 
+    /// An append has failed, so the shard's log is read once more. After a pause if that was just done: what it wanted to
+    /// write may be due again at once.
+    pub(crate) fn load_after_failure(&self, hosted: &Hosted<C>) {
+        let now = self.broker.clock.monotonic();
+        let before = hosted.failed_at.lock().replace(now);
+        match before {
+            Some(before) if now < before + 2 * RETRY_AFTER => self.load_later(hosted.shared()),
+            _ => self.load_soon(hosted.shared()),
+        }
+    }
+
     /// No log begins to be read until [`Shards::release_loads`]. The level at which the cluster works is about to change, and
     /// a partition that this broker leads from the same moment on must not be loaded by the former rule: its groups may have
     /// been given away by another leader.

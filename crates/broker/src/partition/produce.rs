@@ -87,10 +87,11 @@ impl Partition {
         let rules = self.settings.load().rules(is_zstd_allowed, now_ms);
         let validated = validate_for_append(records, &rules)
             .map_err(|invalid| self.refuse(needs_all, AppendFailure::Invalid(invalid)))?;
-        if ticket.is_none() && validated.batch.header.is_transactional() {
-            return Err(self.refuse(needs_all, AppendFailure::Transactional));
-        }
-        let ticket = ticket.unwrap_or(Ticket::UNASKED);
+        let ticket = match (validated.batch.header.is_transactional(), ticket) {
+            (false, _) => Ticket::UNASKED,
+            (true, Some(ticket)) => ticket,
+            (true, None) => return Err(self.refuse(needs_all, AppendFailure::Transactional)),
+        };
         let batch = ValidatedBatch::from(validated).with_origin(Origin::Producer(ticket.admission));
         self.append_batch(&batch, needs_all, ticket.led_since)
     }
@@ -315,7 +316,7 @@ impl Partition {
         let Some(leading) = state.replica.leading() else {
             return Err(MayNot::NotLeader);
         };
-        if leading.since() != led_since {
+        if leading.since() != led_since || state.health.stands_aside {
             return Err(MayNot::NotLeader);
         }
         if leading.leader.is_below_min_isr() {

@@ -51,6 +51,12 @@ impl Ticket {
         admission: Admission::Unasked,
         led_since: LeaderEpoch::NONE,
     };
+    /// This broker did not lead the partition when it looked. If it does by now, the producer is still told to try again:
+    /// the log would refuse its batch for good.
+    pub(crate) const NOT_LED: Self = Self {
+        admission: Admission::Unasked,
+        led_since: LeaderEpoch(i32::MAX),
+    };
     /// `transaction.partition.verification.enable` is off.
     pub(crate) const UNCHECKED: Self = Self {
         admission: Admission::Unchecked,
@@ -59,17 +65,23 @@ impl Ticket {
 }
 
 impl Partition {
-    /// What to ask the producer's coordinator before its batch is appended. `None` if the append can decide alone: the
-    /// transaction is open here, the producer is fenced, or this broker does not lead.
-    pub(crate) fn question(&self, producer: ProducerIdAndEpoch) -> Option<Question> {
+    /// What to ask the producer's coordinator before its batch is appended.
+    ///
+    /// # Errors
+    /// The ticket, if the append can decide alone: the transaction is open here, the producer is fenced, or this broker
+    /// does not lead.
+    pub(crate) fn question(&self, producer: ProducerIdAndEpoch) -> Result<Question, Ticket> {
         let state = self.state.lock();
-        let leading = state.replica.leading()?;
+        let led_since = state.replica.leading().ok_or(Ticket::NOT_LED)?.since();
         let log = self.log.lock();
         let Standing::Outside { coordinator_epoch } = log.standing(producer) else {
-            return None;
+            return Err(Ticket {
+                led_since,
+                ..Ticket::UNASKED
+            });
         };
-        Some(Question {
-            led_since: leading.since(),
+        Ok(Question {
+            led_since,
             log_end_offset: log.log_end_offset(),
             coordinator_epoch: LeaderEpoch(coordinator_epoch),
         })

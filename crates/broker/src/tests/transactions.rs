@@ -40,6 +40,15 @@ async fn until(mut holds: impl AsyncFnMut() -> bool) {
     timeout(PATIENCE, waiting).await.expect("in time");
 }
 
+/// One record in a transaction of producer 7.
+fn record(epoch: i16, sequence: i32) -> Bytes {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder
+        .set_producer(ProducerId(7), ProducerEpoch(epoch), sequence)
+        .set_transactional(true);
+    built(builder, &["a"])
+}
+
 impl TestBroker {
     /// With a topic "t" of one partition. Broker 2 follows the coordinator's log if `is_followed`.
     async fn with_transactions(is_followed: bool) -> (Self, Client) {
@@ -142,11 +151,7 @@ impl Client {
         epoch: i16,
         sequence: i32,
     ) -> impl Future<Output = i16> + use<> {
-        let mut builder = BatchBuilder::new(Compression::None);
-        builder
-            .set_producer(ProducerId(7), ProducerEpoch(epoch), sequence)
-            .set_transactional(true);
-        let mut request = self.produce_request("t", 0, -1, Some(built(builder, &["a"])));
+        let mut request = self.produce_request("t", 0, -1, Some(record(epoch, sequence)));
         request.transactional_id = Some(ID.into());
         let response = self.connection.send(&request, version).expect("sent");
         async { response.await.expect("answered").responses[0].partition_responses[0].error_code }
@@ -303,19 +308,58 @@ async fn records_whose_transaction_ends_while_they_are_verified_do_not_begin_ano
         .confirmed(false);
     tokio::join!(client.end(FIRST, 0, false), broker.follow_to(3));
     client.has_state("CompleteAbort").await;
-    let mut builder = BatchBuilder::new(Compression::None);
-    builder
-        .set_producer(producer.id, producer.epoch, 0)
-        .set_transactional(true);
-    let appended = partition.append(
-        Some(ticket),
-        &built(builder, &["late"]),
-        true,
-        true,
-        START_MS,
-    );
+    let appended = partition.append(Some(ticket), &record(0, 0), true, true, START_MS);
     assert!(appended.is_err(), "{appended:?}");
     assert_eq!((broker.stable_end(), broker.end_of("t")), (1, 1));
+}
+
+#[tokio::test]
+async fn a_partition_that_is_taken_over_while_its_request_waits_is_tried_again() {
+    let (broker, _) = TestBroker::with_transactions(true).await;
+    let other = topic_id("u");
+    broker
+        .apply(vec![
+            topic("u", other),
+            partition(other, 0, &[1, 2], &[1, 2], 2),
+        ])
+        .await;
+    let client = broker.client().await;
+    tokio::join!(client.init(), broker.follow_to(1));
+    let mut request = client.produce_request("t", 0, 1, Some(record(0, 0)));
+    request.topic_data.extend(
+        client
+            .produce_request("u", 0, 1, Some(record(0, 0)))
+            .topic_data,
+    );
+    request.transactional_id = Some(ID.into());
+    let response = client.connection.send(&request, SECOND.0).expect("sent");
+    until(async || broker.end_of(TRANSACTIONS_TOPIC) == 2).await;
+    broker.apply(vec![elect(other, 1, 1)]).await;
+    broker.follow_to(2).await;
+    let topics = response.await.expect("answered").responses;
+    assert_code(topics[0].partition_responses[0].error_code, ErrorCode::None);
+    assert_code(
+        topics[1].partition_responses[0].error_code,
+        ErrorCode::NotLeaderOrFollower,
+    );
+}
+
+#[tokio::test]
+async fn ids_are_listed_by_an_expression_for_their_whole_name() {
+    let (_broker, client) = TestBroker::with_transactions(false).await;
+    client.init().await;
+    for (pattern, expected) in [("i.", (0, 1)), ("i", (0, 0)), ("", (0, 1)), ("(", (128, 0))] {
+        let request = ListTransactionsRequest {
+            transactional_id_pattern: Some(pattern.into()),
+            ..ListTransactionsRequest::default()
+        };
+        let listed = client.call(&request, 2).await;
+        assert_eq!(
+            (listed.error_code, listed.transaction_states.len()),
+            expected,
+            "{pattern}"
+        );
+    }
 }
 
 #[tokio::test]

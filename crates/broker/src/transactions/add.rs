@@ -5,14 +5,48 @@ use std::sync::Arc;
 
 use coordinator::transaction::{Answer, Protocol, Request};
 use futures_util::future::join_all;
+use metadata::{MetadataImage, TopicImage};
 use protocol::Str;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
     AddPartitionsToTxnResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
 };
-use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
+use types::{ErrorCode, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicPartition};
 
 use crate::state::BrokerState;
+
+/// Finds the topic that a request names, or the code that says why not.
+pub(crate) type Find<'a> =
+    &'a dyn for<'i> Fn(&'i MetadataImage, &str) -> Result<&'i TopicImage, ErrorCode>;
+
+/// As clients name topics.
+pub(crate) fn find_by_name<'i>(
+    image: &'i MetadataImage,
+    name: &str,
+) -> Result<&'i TopicImage, ErrorCode> {
+    image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)
+}
+
+/// Our leaders write a topic's id in the place of its name. A coordinator that still knows a former topic of that name
+/// would take the partition for deleted next, and send it no marker.
+pub(super) fn topic_by_id(id: TopicId, index: PartitionIndex) -> AddPartitionsToTxnTopic {
+    AddPartitionsToTxnTopic {
+        name: id.to_string().into(),
+        partitions: vec![index],
+    }
+}
+
+/// Finds what [`topic_by_id`] has named.
+pub(super) fn find_by_id<'i>(
+    image: &'i MetadataImage,
+    id: &str,
+) -> Result<&'i TopicImage, ErrorCode> {
+    let topic = id
+        .parse()
+        .ok()
+        .and_then(|id| image.topic_by_id(TopicId(id)));
+    topic.ok_or(ErrorCode::UnknownTopicOrPartition)
+}
 
 /// What is asked about one transaction.
 #[derive(Clone, Debug)]
@@ -25,14 +59,14 @@ pub(crate) struct Addition {
 }
 
 impl Addition {
-    /// Asks the coordinator on this broker before this returns. If a topic is refused by `check`, or a partition does not
-    /// exist, nothing is attempted.
+    /// Asks the coordinator on this broker before this returns. If a topic is not found or not allowed, or a partition
+    /// does not exist, nothing is attempted.
     pub(crate) fn ask(
         self,
         state: &BrokerState,
-        check: &dyn Fn(&str) -> Result<(), ErrorCode>,
+        find: Find<'_>,
     ) -> impl Future<Output = Vec<AddPartitionsToTxnTopicResult>> + Send + use<> {
-        let asked = self.partitions(state, check).map(|partitions| {
+        let asked = self.partitions(state, find).map(|partitions| {
             let producer = self.producer;
             let request = match self.protocol {
                 Some(protocol) => Request::Add {
@@ -75,13 +109,13 @@ impl Addition {
     fn partitions(
         &self,
         state: &BrokerState,
-        check: impl Fn(&str) -> Result<(), ErrorCode>,
+        find: Find<'_>,
     ) -> Result<Vec<TopicPartition>, Vec<ErrorCode>> {
         let image = state.image();
         let unknown = ErrorCode::UnknownTopicOrPartition;
         let mut found = Vec::new();
         for topic in &self.topics {
-            let known = check(&topic.name).and_then(|()| image.topic(&topic.name).ok_or(unknown));
+            let known = find(&image, &topic.name);
             found.extend(topic.partitions.iter().map(|index| {
                 let known = known?;
                 known.partition(*index).ok_or(unknown)?;
@@ -116,6 +150,7 @@ impl Addition {
 pub(crate) fn add_batched(
     state: &BrokerState,
     request: AddPartitionsToTxnRequest,
+    find: Find<'_>,
 ) -> impl Future<Output = AddPartitionsToTxnResponse> + Send + use<> {
     let asked = request.transactions.into_iter().map(|transaction| {
         let transactional_id = transaction.transactional_id;
@@ -125,8 +160,7 @@ pub(crate) fn add_batched(
             topics: transaction.topics,
             protocol: (!transaction.verify_only).then_some(Protocol::Second),
         };
-        // The broker that asks has checked what its client may write.
-        let asked = addition.ask(state, &|_topic| Ok(()));
+        let asked = addition.ask(state, find);
         async move {
             let topic_results = asked.await;
             AddPartitionsToTxnResult {

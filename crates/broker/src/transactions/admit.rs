@@ -6,16 +6,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::by_topic;
 use coordinator::transaction::{Protocol, TRANSACTIONS_TOPIC, partition_of};
 use protocol::Str;
 use protocol::messages::add_partitions_to_txn::{
-    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTransaction,
 };
 use tokio::time::{sleep, timeout};
 use types::{ErrorCode, NodeId, ProducerIdAndEpoch};
 
-use super::add::add_batched;
+use super::add::{add_batched, find_by_id, topic_by_id};
 use crate::partition::{Partition, Question, Ticket};
 use crate::state::BrokerState;
 
@@ -81,11 +80,10 @@ impl Admitting {
         if self.protocol == Protocol::First && !partition.settings().verifies_transactions {
             return Some(Ticket::UNCHECKED);
         }
-        let Some(question) = partition.question(self.producer) else {
-            return Some(Ticket::UNASKED);
-        };
-        self.questions.push((partition, question));
-        None
+        let question = partition.question(self.producer);
+        question
+            .map(|it| self.questions.push((partition, it)))
+            .err()
     }
 
     /// The partitions that are asked about, in the order of their verdicts.
@@ -127,7 +125,7 @@ impl Admitting {
     async fn ask_once(&self, state: &BrokerState) -> Option<Vec<ErrorCode>> {
         let (coordinator, request) = (self.coordinator(state)?, self.request());
         let response = match coordinator == state.node_id() {
-            true => add_batched(state, request).await,
+            true => add_batched(state, request, &find_by_id).await,
             false => {
                 state
                     .transactions
@@ -166,15 +164,15 @@ impl Admitting {
     }
 
     fn request(&self) -> AddPartitionsToTxnRequest {
-        let topics = by_topic(self.partitions().map(Partition::topic_partition)).into_iter();
+        let partitions = self.partitions();
+        let topics =
+            partitions.map(|it| topic_by_id(it.topic_id(), it.topic_partition().partition));
         let transaction = AddPartitionsToTxnTransaction {
             transactional_id: self.id.clone(),
             producer_id: self.producer.id.0,
             producer_epoch: self.producer.epoch.0,
             verify_only: self.protocol == Protocol::First,
-            topics: topics
-                .map(|(name, partitions)| AddPartitionsToTxnTopic { name, partitions })
-                .collect(),
+            topics: topics.collect(),
         };
         AddPartitionsToTxnRequest {
             transactions: vec![transaction],

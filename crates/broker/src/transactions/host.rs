@@ -69,7 +69,7 @@ impl Host for Broker<'_> {
     }
 
     fn load(&mut self) {
-        self.transactions.shards.load_soon(self.hosted.shared());
+        self.transactions.shards.load_after_failure(self.hosted);
     }
 
     fn new_producer_id(&mut self) -> Option<ProducerId> {

@@ -19,7 +19,7 @@ mod peers;
 mod serve;
 mod shards;
 
-pub(crate) use add::{Addition, add_batched};
+pub(crate) use add::{Addition, add_batched, find_by_name};
 pub(crate) use admit::{Admitting, Unadmitted};
 pub(crate) use coordinator::transaction::TRANSACTIONS_TOPIC;
 pub(crate) use deliver::run;

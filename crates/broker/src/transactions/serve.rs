@@ -7,7 +7,7 @@ use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
 use protocol::{ApiKey, Message, frame};
 use rpc::requests::{Handler, Request, Response, Token};
 
-use super::add::add_batched;
+use super::add::{add_batched, find_by_id};
 use super::markers::write_requested;
 use crate::state::BrokerState;
 
@@ -26,7 +26,7 @@ impl Handler for FromBrokers {
         let state = &self.0;
         match ApiKey::from_wire(request.api_key) {
             Some(ApiKey::AddPartitionsToTxn) => serve(request, |it: AddPartitionsToTxnRequest| {
-                add_batched(state, it)
+                add_batched(state, it, &find_by_id)
             }),
             Some(ApiKey::WriteTxnMarkers) => serve(request, |it: WriteTxnMarkersRequest| {
                 write_requested(state, it)

@@ -49,7 +49,7 @@ use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use types::ErrorCode;
 
 use self::member::State;
-pub(crate) use self::regex::compile as compile_regex;
+pub use self::regex::compile as compile_regex;
 use self::work::{MEMBER_TIMERS, Work};
 use crate::env::{Call, Env, Out};
 use crate::group::Group as Slot;

@@ -17,7 +17,7 @@ const COMPILED_BYTES_MAX: usize = 1024 * 1024;
 const NESTING_MAX: u32 = 128;
 
 /// Compiles an expression; the error says in words what is wrong with it.
-pub(crate) fn compile(expression: &str) -> Result<Regex, String> {
+pub fn compile(expression: &str) -> Result<Regex, String> {
     let translated = translated(expression);
     // Checked by itself first: `a)(b` is not an expression, though it is one inside the parentheses.
     build(&translated)?;

@@ -1,8 +1,9 @@
 //! The markers of prepared transactions, on their way to the leaders of their partitions.
 //!
 //! They are sent until each partition has committed its own: again after a failure, and at once to a new leader. Only
-//! the answer to the newest sending counts. Otherwise a copy could still be under way when the next transaction begins,
-//! and the first protocol would take it for the end of that one.
+//! the answer to the newest sending counts. Otherwise that copy could still be under way to the leader when the next
+//! transaction begins, and the first protocol would take it for the end of that one. A copy for a former leader is not
+//! waited for: it can do that harm only if that broker leads again before it arrives.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -26,8 +26,8 @@ pub struct Record {
 }
 
 impl Record {
-    /// Key and value, at that level of `transaction.version`. Level 0 has the plain form, which lacks what the second
-    /// protocol needs: its transactions are written in the flexible form at any level.
+    /// Key and value, at that level of `transaction.version`. Level 0 has the plain form, which has neither a former
+    /// epoch nor what the second protocol needs: such records are written in the flexible form at any level.
     ///
     /// # Errors
     /// [`RecordError::Unwritable`] if the id is longer than 32,767 bytes.
@@ -36,8 +36,8 @@ impl Record {
             transactional_id: (*self.id).into(),
         };
         let transaction = self.transaction.as_ref();
-        let is_flexible =
-            level >= 1 || transaction.is_some_and(|it| it.protocol == Protocol::Second);
+        let is_flexible = level >= 1
+            || transaction.is_some_and(|it| it.protocol == Protocol::Second || it.former.is_some());
         let value = transaction.map(|it| value_of(it, is_flexible));
         let version = i16::from(is_flexible);
         pair(

@@ -7,8 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::Str;
 use protocol::messages::list_transactions::ListTransactionsRequest;
-use regex::bytes::Regex;
-use types::{ErrorCode, ProducerId, TimestampMs};
+use types::{ProducerId, TimestampMs};
 
 use super::record::Record;
 use super::state::{Phase, Transaction, TransactionalId};
@@ -126,7 +125,7 @@ fn deadline_of(transaction: &Transaction, now: Now, expiration: Duration) -> Opt
     Some(now.monotonic + time.saturating_sub(passed))
 }
 
-/// Which ids a `ListTransactions` asks for.
+/// Which transactions a `ListTransactions` asks for, apart from the names of their ids.
 #[derive(Debug)]
 pub struct Filter {
     /// `None` for all.
@@ -135,21 +134,16 @@ pub struct Filter {
     producer_ids: BTreeSet<ProducerId>,
     /// Transactions that began before that.
     started_before_ms: Option<TimestampMs>,
-    pattern: Option<Regex>,
 }
 
 impl Filter {
-    /// # Errors
-    /// [`ErrorCode::InvalidRegularExpression`].
-    pub fn new(request: &ListTransactionsRequest, now_ms: TimestampMs) -> Result<Self, ErrorCode> {
+    /// That of a request which is answered at `now_ms`.
+    #[must_use]
+    pub fn new(request: &ListTransactionsRequest, now_ms: TimestampMs) -> Self {
         let names = &request.state_filters;
         let is_named = |phase: &Phase| names.iter().any(|name| **name == *phase.name());
-        let pattern = request.transactional_id_pattern.as_deref();
-        let pattern = pattern
-            .filter(|it| !it.is_empty())
-            .map(crate::consumer::compile_regex);
         let duration_ms = request.duration_filter;
-        Ok(Self {
+        Self {
             phases: (!names.is_empty()).then(|| Phase::ALL.into_iter().filter(is_named).collect()),
             producer_ids: request
                 .producer_id_filters
@@ -158,10 +152,7 @@ impl Filter {
                 .map(ProducerId)
                 .collect(),
             started_before_ms: (duration_ms >= 0).then(|| now_ms.saturating_sub(duration_ms)),
-            pattern: pattern
-                .transpose()
-                .map_err(|_why| ErrorCode::InvalidRegularExpression)?,
-        })
+        }
     }
 
     /// Whether Kafka has a state of that name. Two of them are never shown.
@@ -172,18 +163,14 @@ impl Filter {
             || ["Dead", "PrepareEpochFence"].contains(&&**name)
     }
 
-    /// Whether the id is asked for.
+    /// Whether the transaction is asked for.
     #[must_use]
-    pub fn passes(&self, id: &str, transaction: &Transaction) -> bool {
+    pub fn passes(&self, transaction: &Transaction) -> bool {
         let (phases, ids) = (self.phases.as_ref(), &self.producer_ids);
         phases.is_none_or(|phases| phases.contains(&transaction.phase))
             && (ids.is_empty() || ids.contains(&transaction.producer.id))
             && self
                 .started_before_ms
                 .is_none_or(|ms| transaction.started_ms < ms)
-            && self
-                .pattern
-                .as_ref()
-                .is_none_or(|it| it.is_match(id.as_bytes()))
     }
 }

@@ -52,7 +52,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
     let partition = partition_to_write(ctx, &commit);
     let request = Request::TxnOffsetCommit { producer, commit };
     let Some(partition) = partition else {
-        return respond(ctx, &request, Ok(Ticket::UNASKED), refused);
+        return respond(ctx, &request, Ok(Ticket::NOT_LED), refused);
     };
     if !producer.id.is_known() || !producer.epoch.is_known() {
         return respond(

@@ -21,16 +21,24 @@ use crate::transactions::{Admitting, Unadmitted};
 /// Since which version the leader adds its partitions to the transaction.
 const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 12;
 
-/// What is known of the partitions of a request in which its transaction is not open yet.
-#[derive(Debug, Default)]
-pub(super) struct Tickets(HashMap<PartitionKey, Result<Ticket, Unadmitted>>);
+/// What is known of the transaction in the partitions of a request.
+#[derive(Debug)]
+pub(super) struct Tickets {
+    by_partition: HashMap<PartitionKey, Result<Ticket, Unadmitted>>,
+    otherwise: Ticket,
+}
 
 impl Tickets {
+    fn all(ticket: Ticket) -> Self {
+        Self {
+            by_partition: HashMap::new(),
+            otherwise: ticket,
+        }
+    }
+
     pub(super) fn of(&self, partition: &Partition) -> Result<Ticket, Unadmitted> {
-        self.0
-            .get(&partition.key())
-            .copied()
-            .unwrap_or(Ok(Ticket::UNASKED))
+        let known = self.by_partition.get(&partition.key());
+        known.copied().unwrap_or(Ok(self.otherwise))
     }
 }
 
@@ -46,24 +54,23 @@ pub(super) fn get(
     let producer_of = |(_, header): &(_, BatchHeader)| {
         ProducerIdAndEpoch::new(header.producer_id.0, header.producer_epoch.0)
     };
-    // A request has one producer. If it has several, the log refuses what they want to begin.
-    let producer = batches.first().map(producer_of);
-    let Some(producer) =
-        producer.filter(|first| batches.iter().all(|it| producer_of(it) == *first))
-    else {
-        return append(ctx, request, &Tickets::default());
-    };
+    let producer = batches
+        .first()
+        .map_or(ProducerIdAndEpoch::NONE, producer_of);
+    if !are_served(ctx) || batches.iter().any(|it| producer_of(it) != producer) {
+        // A request has one producer. The log refuses whatever would begin a transaction.
+        return append(ctx, request, &Tickets::all(Ticket::UNASKED));
+    }
     let protocol = match ctx.version() {
         FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
         _ => Protocol::First,
     };
     let mut admitting = Admitting::new(id, producer, protocol);
-    let (mut tickets, mut sequences) = (Tickets::default(), Vec::new());
+    let (mut tickets, mut sequences) = (Tickets::all(Ticket::NOT_LED), Vec::new());
     for (partition, header) in batches {
         let key = partition.key();
         match admitting.include(partition) {
-            Some(Ticket::UNASKED) => {}
-            Some(ticket) => tickets.0.extend([(key, Ok(ticket))]),
+            Some(ticket) => tickets.by_partition.extend([(key, Ok(ticket))]),
             None => sequences.push(header.base_sequence),
         }
     }
@@ -78,7 +85,7 @@ pub(super) fn get(
             if verdict.is_err_and(Unadmitted::is_retried) {
                 partition.on_unverified(producer, sequence);
             }
-            tickets.0.insert(partition.key(), verdict);
+            tickets.by_partition.insert(partition.key(), verdict);
         }
         tickets
     };
@@ -91,9 +98,6 @@ fn transactional_batches(
     request: &ProduceRequest,
 ) -> Vec<(Arc<Partition>, BatchHeader)> {
     let mut batches = Vec::new();
-    if !are_served(ctx) {
-        return batches;
-    }
     let image = ctx.image();
     for topic in &request.topic_data {
         let topic_ref = super::topic_ref(ctx.version(), &topic.name, topic.topic_id);

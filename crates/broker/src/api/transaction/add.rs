@@ -13,7 +13,7 @@ use super::{IDS_MAX, PARTITIONS_MAX, may_produce, to_wire};
 use crate::api::view::is_internal;
 use crate::api::{Ctx, auto_create};
 use crate::groups::{OFFSETS_TOPIC, partition_of};
-use crate::transactions::{Addition, add_batched};
+use crate::transactions::{Addition, add_batched, find_by_name};
 
 /// Since which version `AddPartitionsToTxn` is a request of brokers.
 const FIRST_VERSION_OF_BROKERS: i16 = 4;
@@ -36,7 +36,7 @@ pub(crate) fn partitions(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> R
             ..AddPartitionsToTxnResponse::default()
         });
     }
-    ctx.respond_later(add_batched(ctx.state, request))
+    ctx.respond_later(add_batched(ctx.state, request, &find_by_name))
 }
 
 fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
@@ -56,12 +56,12 @@ fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
     if let Err(code) = may_produce(ctx, &addition.id) {
         return ctx.respond(&response(addition.refused(code)));
     }
-    let may_write =
-        |topic: &str| match !is_internal(topic) && ctx.may_with_topic(Operation::Write, topic) {
-            true => Ok(()),
-            false => Err(ErrorCode::TopicAuthorizationFailed),
-        };
-    let asked = addition.ask(ctx.state, &may_write);
+    let asked = addition.ask(ctx.state, &|image, topic| match !is_internal(topic)
+        && ctx.may_with_topic(Operation::Write, topic)
+    {
+        true => find_by_name(image, topic),
+        false => Err(ErrorCode::TopicAuthorizationFailed),
+    });
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     ctx.respond_later(async move {
         let mut topics = asked.await;

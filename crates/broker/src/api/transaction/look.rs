@@ -2,9 +2,10 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use coordinator::by_topic;
 use coordinator::transaction::{Answer, Filter, Request};
+use coordinator::{by_topic, compile_regex};
 use futures_util::future::{Either, join_all, ready};
 use net::server::Reply;
 use protocol::Str;
@@ -15,11 +16,14 @@ use protocol::messages::list_transactions::{
     self, ListTransactionsRequest, ListTransactionsResponse,
 };
 use security::acl::{Guard, Operation, ResourceKind};
-use types::ErrorCode;
+use types::{Clock, ErrorCode};
 
 use super::{IDS_MAX, are_served};
 use crate::access::Asker;
 use crate::api::Ctx;
+
+/// How long ids are matched against an expression. Then the request fails, and the thread is free for others.
+const MATCHING_MAX: Duration = Duration::from_secs(2);
 
 pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> Reply {
     let ids = request.transactional_ids;
@@ -84,32 +88,50 @@ fn described(
     state
 }
 
-pub(crate) fn list(ctx: &Ctx<'_>, request: ListTransactionsRequest) -> Reply {
-    let mut response = ListTransactionsResponse::default();
-    match listed(ctx, &request) {
-        Ok(states) => {
-            response.transaction_states = states;
-            response.unknown_state_filters = request.state_filters;
-            response
-                .unknown_state_filters
-                .retain(|name| !Filter::knows_state(name));
+pub(crate) fn list(ctx: &Ctx<'_>, mut request: ListTransactionsRequest) -> Reply {
+    let listed = listed(ctx, &request);
+    let pattern = request.transactional_id_pattern.filter(|it| !it.is_empty());
+    request
+        .state_filters
+        .retain(|name| !Filter::knows_state(name));
+    let response = move |listed| match listed {
+        Ok(transaction_states) => ListTransactionsResponse {
+            transaction_states,
+            unknown_state_filters: request.state_filters,
+            ..ListTransactionsResponse::default()
+        },
+        Err(code) => ListTransactionsResponse {
+            error_code: ErrorCode::to_wire(code),
+            ..ListTransactionsResponse::default()
+        },
+    };
+    let Some(pattern) = pattern else {
+        return ctx.respond(&response(listed));
+    };
+    let clock = Arc::clone(&ctx.state.clock);
+    let matched = ctx
+        .state
+        .workers
+        .run(move || matching(listed?, &pattern, &*clock));
+    let busy = Err(ErrorCode::CoordinatorNotAvailable);
+    ctx.respond_later(async move {
+        match matched {
+            Ok(matched) => response(matched.await.unwrap_or(busy)),
+            Err(_busy) => response(busy),
         }
-        Err(code) => response.error_code = code.to_wire(),
-    }
-    ctx.respond(&response)
+    })
 }
 
-fn listed(
-    ctx: &Ctx<'_>,
-    request: &ListTransactionsRequest,
-) -> Result<Vec<list_transactions::TransactionState>, ErrorCode> {
-    let filter = Filter::new(request, ctx.state.clock.wall_ms())?;
+type Listed = Result<Vec<list_transactions::TransactionState>, ErrorCode>;
+
+fn listed(ctx: &Ctx<'_>, request: &ListTransactionsRequest) -> Listed {
+    let filter = Filter::new(request, ctx.state.clock.wall_ms());
     let image = ctx.image();
     let guard = ctx.guard(&image);
     let mut states = Vec::new();
     ctx.state.transactions.for_each(|id, transaction| {
-        if guard.may(Operation::Describe, ResourceKind::TransactionalId, id)
-            && filter.passes(id, transaction)
+        if filter.passes(transaction)
+            && guard.may(Operation::Describe, ResourceKind::TransactionalId, id)
         {
             states.push(list_transactions::TransactionState {
                 transactional_id: id.into(),
@@ -119,4 +141,24 @@ fn listed(
         }
     })?;
     Ok(states)
+}
+
+/// On a worker thread: a client's expression may take as long as its size times that of the ids.
+fn matching(
+    all: Vec<list_transactions::TransactionState>,
+    pattern: &str,
+    clock: &dyn Clock,
+) -> Listed {
+    let pattern = compile_regex(pattern).map_err(|_why| ErrorCode::InvalidRegularExpression)?;
+    let until = clock.monotonic() + MATCHING_MAX;
+    let mut matching = Vec::new();
+    for state in all {
+        if clock.monotonic() > until {
+            return Err(ErrorCode::RequestTimedOut);
+        }
+        if pattern.is_match(state.transactional_id.as_bytes()) {
+            matching.push(state);
+        }
+    }
+    Ok(matching)
 }

@@ -70,11 +70,13 @@ fn a_fenced_producer_does_not_take_the_commit_of_its_successor_for_its_own() {
 
 #[test]
 fn a_producer_may_repeat_its_init_also_to_the_next_coordinator() {
-    let mut scene = Scene::new(2);
-    scene.call(init(None));
-    assert_eq!(scene.call(init(Some(FIRST))), is(1, 1));
-    scene.fail_over();
-    assert_eq!(scene.call(init(Some(FIRST))), is(1, 1));
+    for level in 0..=2 {
+        let mut scene = Scene::new(level);
+        scene.call(init(None));
+        assert_eq!(scene.call(init(Some(FIRST))), is(1, 1));
+        scene.fail_over();
+        assert_eq!(scene.call(init(Some(FIRST))), is(1, 1));
+    }
 }
 
 #[test]
