@@ -11,7 +11,7 @@ families! {
     UNDER_REPLICATED Gauge "kafka_cluster_partition_underreplicated" ["topic", "partition"] "1 if fewer replicas are in sync than assigned.";
     REPLICAS Gauge "kafka_cluster_partition_replicascount" ["topic", "partition"] "Assigned replicas.";
     IN_SYNC Gauge "kafka_cluster_partition_insyncreplicascount" ["topic", "partition"] "Replicas in sync.";
-    UNSTABLE Gauge "kafka_cluster_partition_laststableoffsetlag" ["topic", "partition"] "Offsets below the high watermark that open transactions keep from read_committed consumers.";
+    UNSTABLE Gauge "kafka_cluster_partition_laststableoffsetlag" ["topic", "partition"] "Offsets below the high watermark that lie behind the oldest open transaction.";
     CURRENT_OFFSET Gauge "kafka_topic_partition_current_offset" ["topic", "partition"] "The high watermark.";
     OLDEST_OFFSET Gauge "kafka_topic_partition_oldest_offset" ["topic", "partition"] "First offset that can be read.";
     LEADER Gauge "kafka_topic_partition_leader" ["topic", "partition"] "Id of the leader, -1 if there is none.";
