@@ -119,39 +119,41 @@ impl Log {
         true
     }
 
-    /// Writes all entries, and then `known-aborts` as of `end`, which is the log's end. The next flush syncs them.
+    /// Writes `known-aborts` after the log has lost records, or removes it: it must not vouch for offsets that get
+    /// other records. `end` is the log's end.
     ///
     /// # Errors
-    /// If the file can be neither written nor removed. That matters only after records were truncated: it may then
-    /// vouch for offsets that get other records.
+    /// If the file can be neither written nor removed.
     pub(super) fn vouch_for_aborts(&mut self, end: Offset) -> Result<(), Error> {
-        if !self.aborts.is_kept {
+        if self.try_to_vouch_for_aborts(end) {
             return Ok(());
         }
         let path = self.dir.join(NAME);
-        self.mark_names();
-        if self.try_to_write_aborts() {
-            for segment in self.aborts.segments.iter().flat_map(|it| it.iter()) {
-                if segment.take_unsynced_aborts() {
-                    (self.unsynced.files).insert(segment.path(Kind::TransactionIndex));
-                }
-            }
-            match self.disk().replace(&path, &self.known_aborts(end), false) {
-                Ok(()) => {
-                    self.unsynced.files.insert(path);
-                    return Ok(());
-                }
-                Err(error) => tracing::warn!(path = %path.display(), %error, "not written"),
-            }
-        }
         self.disk().remove(&path).map_err(|e| Error::io(&path, e))
     }
 
-    /// The same where an outdated file does no harm: the next start doubts what does not match it.
-    pub(super) fn try_to_vouch_for_aborts(&mut self, end: Offset) {
-        if let Err(error) = self.vouch_for_aborts(end) {
-            tracing::warn!(partition = %self.topic_partition, %error, "not removed");
+    /// Writes all entries, and then `known-aborts` as of `end`, which is the log's end. The next flush syncs them.
+    /// Returns `false` if the former file stays. The next start believes it as far as it still matches.
+    pub(super) fn try_to_vouch_for_aborts(&mut self, end: Offset) -> bool {
+        if !self.aborts.is_kept {
+            return true;
         }
+        self.mark_names();
+        if !self.try_to_write_aborts() {
+            return false;
+        }
+        for segment in self.aborts.segments.iter().flat_map(|it| it.iter()) {
+            if segment.take_unsynced_aborts() {
+                (self.unsynced.files).insert(segment.path(Kind::TransactionIndex));
+            }
+        }
+        let path = self.dir.join(NAME);
+        if let Err(error) = self.disk().replace(&path, &self.known_aborts(end), false) {
+            tracing::warn!(path = %path.display(), %error, "not written");
+            return false;
+        }
+        self.unsynced.files.insert(path);
+        true
     }
 
     fn known_aborts(&self, end: Offset) -> Vec<u8> {

@@ -52,10 +52,13 @@ impl LogReader {
         mode: Mode,
     ) -> Result<Vec<AbortedTransaction>, Unanswered> {
         // After a start, every log without transactions is doubted up to its last snapshot. None of them is scanned.
-        if read.first_offset < self.aborts_doubted_below && !has_transactional(&read.bytes) {
-            return Ok(Vec::new());
-        }
-        self.search_aborted(read.first_offset, read.next_offset, mode)
+        let from = match read.first_offset < self.aborts_doubted_below {
+            true => first_transactional(&read.bytes),
+            false => Some(read.first_offset),
+        };
+        from.map_or(Ok(Vec::new()), |from| {
+            self.search_aborted(from, read.next_offset, mode)
+        })
     }
 
     fn search_aborted(
@@ -83,7 +86,8 @@ impl LogReader {
 /// The aborted transactions from `from` to `end` (exclusive), for the compaction that is under way.
 ///
 /// # Errors
-/// [`ReadError::Changed`] if the log was truncated since the compaction began, because outcomes may be open again.
+/// [`ReadError::Changed`] if the log was truncated since the compaction began, because outcomes may be open again;
+/// or if it may lack markers.
 pub(crate) fn aborted_for_cleaning(
     log: &Mutex<Log>,
     from: Offset,
@@ -91,7 +95,9 @@ pub(crate) fn aborted_for_cleaning(
 ) -> Result<Vec<AbortedTransaction>, ReadError> {
     let search = || {
         let reader = match log.lock() {
-            log if log.is_cleaning_outdated() => return Err(Unanswered::Read(ReadError::Changed)),
+            log if log.is_cleaning_outdated() || log.may_lack_markers() => {
+                return Err(Unanswered::Read(ReadError::Changed));
+            }
             log => log.reader(),
         };
         reader.search_aborted(from, end, Mode::Blocking)
@@ -107,13 +113,13 @@ pub(crate) fn aborted_for_cleaning(
     })
 }
 
-/// Whether one of these complete batches belongs to a transaction.
-fn has_transactional(mut batches: &[u8]) -> bool {
+/// The base offset of the first of these complete batches that belongs to a transaction.
+fn first_transactional(mut batches: &[u8]) -> Option<Offset> {
     while let Ok(header) = BatchHeader::parse(batches) {
         if header.is_transactional() {
-            return true;
+            return Some(header.base_offset);
         }
         batches = batches.get(header.size_in_bytes()..).unwrap_or_default();
     }
-    false
+    None
 }

@@ -117,12 +117,18 @@ impl Log {
         }
     }
 
-    /// What compaction can work on; `None` if the log is not compacted, is offline, cannot be compacted, or is being
-    /// compacted already.
+    /// Whether segments are missing that may have markers. Aborted records would then pass for committed, and replace
+    /// the values of their keys for good.
+    pub(super) fn may_lack_markers(&self) -> bool {
+        self.aborts.is_kept && !self.missing().is_empty() && !self.missing.files.is_empty()
+    }
+
+    /// What compaction can work on; `None` if the log is not compacted, is offline, cannot be compacted, may lack
+    /// markers, or is being compacted already.
     pub(crate) fn cleaning_view(&self, high_watermark: Offset) -> Option<CleaningView> {
         let cleaning = &self.cleaning;
         let is_excluded = cleaning.is_running || cleaning.uncleanable.is_some();
-        if !self.config.compact || is_excluded || self.is_offline() {
+        if !self.config.compact || is_excluded || self.is_offline() || self.may_lack_markers() {
             return None;
         }
         let clean_offset = cleaning.clean_offset.unwrap_or(0);

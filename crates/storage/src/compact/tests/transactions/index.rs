@@ -244,3 +244,46 @@ fn deleting_records_ends_no_transaction_and_keeps_the_aborts_of_those_that_stay(
         ("c1@5".into(), vec![6])
     );
 }
+
+#[test]
+fn new_transactions_behind_old_plain_records_need_no_scan() {
+    let mut bench = roomy();
+    bench.produce("a1");
+    bench.reopen(Shutdown::Clean);
+    bench.abort(1, "b1");
+    let reader = bench.log.lock().reader();
+    let read = reader.read(0, 1000, 3, true).unwrap();
+    assert_eq!(reader.try_aborted_cached(&read).unwrap().len(), 1);
+}
+
+#[test]
+fn a_stop_on_a_full_disk_casts_no_doubt_on_what_was_vouched_for() {
+    for written_count in 0..6 {
+        let mut bench = with_aborts();
+        let full = Fault::Error(std::io::ErrorKind::StorageFull);
+        (bench.disk).plan(Some(Op::Write), written_count, u64::MAX, full);
+        bench.reopen(Shutdown::Clean);
+        let reader = bench.log.lock().reader();
+        let read = reader.read(0, 1 << 20, 20, true).unwrap();
+        assert_eq!(reader.try_aborted_cached(&read).unwrap().len(), 3);
+    }
+}
+
+#[test]
+fn nothing_is_compacted_while_a_segment_is_missing_that_may_have_an_abort() {
+    let mut bench = Bench::new();
+    bench.produce("k1");
+    bench.transact(1, "k2");
+    bench.seal();
+    bench.end(1, Outcome::Abort);
+    bench.seal();
+    let path = &bench.paths("00000000000000000002.log")[0];
+    let bytes = bench.disk.contents(path).unwrap();
+    bench.disk.remove(path).unwrap();
+    assert!(!crate::take_stock(&bench.log));
+    assert_eq!(bench.try_clean().unwrap(), None);
+    bench.disk.replace(path, &bytes, true).unwrap();
+    bench.reopen(Shutdown::Killed);
+    bench.clean();
+    assert_eq!(bench.committed(), "k1@0");
+}
