@@ -5,6 +5,7 @@
 mod cluster;
 mod groups;
 mod topics;
+mod transactions;
 mod visitor;
 
 use std::collections::BTreeMap;
@@ -54,6 +55,9 @@ const ALLOWED: &[Rule] = &[
     ("reader", Operation::Write, ResourceKind::Topic, "t-write"),
     ("reader", Operation::Describe, ResourceKind::Group, "g-describe"),
     ("reader", Operation::Read, ResourceKind::Group, "g-read"),
+    ("reader", Operation::Describe, ResourceKind::TransactionalId, "x-describe"),
+    ("reader", Operation::Write, ResourceKind::TransactionalId, "x-write"),
+    ("reader", Operation::Describe, ResourceKind::TransactionalId, "x-open"),
     ("keeper", Operation::Delete, ResourceKind::Topic, "old-"),
     ("keeper", Operation::DescribeConfigs, ResourceKind::Topic, "t-describe"),
     ("keeper", Operation::AlterConfigs, ResourceKind::Topic, "t-read"),
@@ -64,7 +68,9 @@ const ALLOWED: &[Rule] = &[
     ("operator", Operation::All, ResourceKind::Cluster, "kafka-cluster"),
     ("member", Operation::All, ResourceKind::Group, "g-"),
     ("member", Operation::Describe, ResourceKind::Topic, "t-"),
+    ("member", Operation::Write, ResourceKind::TransactionalId, "x-"),
     ("barred", Operation::All, ResourceKind::Topic, "t-"),
+    ("barred", Operation::All, ResourceKind::TransactionalId, "*"),
     ("barred", Operation::All, ResourceKind::Group, "*"),
     ("barred", Operation::All, ResourceKind::Cluster, "kafka-cluster"),
 ];
@@ -76,6 +82,8 @@ const DENIED: &[Rule] = &[
     ("barred", Operation::All, ResourceKind::Topic, "t-none"),
     ("barred", Operation::Read, ResourceKind::Group, "g-read"),
     ("barred", Operation::All, ResourceKind::Group, "g-none"),
+    ("barred", Operation::Write, ResourceKind::TransactionalId, "x-describe"),
+    ("barred", Operation::All, ResourceKind::TransactionalId, "x-none"),
     ("barred", Operation::Alter, ResourceKind::Cluster, "kafka-cluster"),
     ("barred", Operation::Delete, ResourceKind::Cluster, "kafka-cluster"),
 ];
@@ -84,6 +92,7 @@ const DENIED: &[Rule] = &[
 const ALLOWED_ELSEWHERE: &[Rule] = &[
     ("stranger", Operation::All, ResourceKind::Topic, "t-"),
     ("stranger", Operation::All, ResourceKind::Group, "*"),
+    ("stranger", Operation::All, ResourceKind::TransactionalId, "*"),
     ("stranger", Operation::All, ResourceKind::Cluster, "kafka-cluster"),
     ("barred", Operation::All, ResourceKind::Topic, "missing"),
 ];
@@ -106,12 +115,14 @@ async fn users_may_do_what_kafka_lets_them() {
 /// Has every user ask for everything, one after the other.
 async fn table(port: u16) -> String {
     let admin = prepare(port).await;
+    transactions::prepare(&mut Visitor::new(port, "admin", PASSWORD).await).await;
     let mut rows: BTreeMap<(usize, String), [String; USERS.len()]> = BTreeMap::new();
     for (column, user) in USERS.into_iter().enumerate() {
         let mut visitor = Visitor::new(port, user, PASSWORD).await;
         topics::ask(&mut visitor, &admin).await;
         groups::ask(&mut visitor).await;
         cluster::ask(&mut visitor).await;
+        transactions::ask(&mut visitor).await;
         for (row, code) in visitor.answers {
             rows.entry(row).or_default()[column] = code.to_string();
         }

@@ -75,8 +75,8 @@ impl Visitor {
         &mut self,
         request: R,
         codes: impl Fn(&R::Response) -> Codes,
-    ) {
-        self.ask_in(*R::KEY.versions().end(), request, codes).await;
+    ) -> R::Response {
+        self.ask_in(*R::KEY.versions().end(), request, codes).await
     }
 
     /// Asks in that version. Topics have names only in older ones of some requests.
@@ -85,14 +85,14 @@ impl Visitor {
         version: i16,
         request: R,
         codes: impl Fn(&R::Response) -> Codes,
-    ) {
-        let codes = loop {
+    ) -> R::Response {
+        let (response, codes) = loop {
             let asked = timeout(PATIENCE, self.connection.request(&request, version));
             let response = asked.await.expect("in time").expect("answered");
             let codes = codes(&response);
             let is_busy = |code: i32| BUSY.iter().any(|busy| i32::from(busy.to_wire()) == code);
             if !codes.iter().any(|(_of, code)| is_busy(*code)) {
-                break codes;
+                break (response, codes);
             }
             sleep(Duration::from_millis(50)).await;
         };
@@ -105,5 +105,6 @@ impl Visitor {
         };
         let answers = codes.into_iter().map(|(of, code)| (row(of), code));
         self.answers.extend(answers);
+        response
     }
 }
