@@ -7,6 +7,8 @@ import pathlib
 import shutil
 import subprocess
 
+from .tool_host import ToolHost
+
 PYTHON_PACKAGES = {
     "librdkafka": ["confluent-kafka==2.16.1"],
     "kafka-python": [
@@ -31,24 +33,31 @@ class Client:
 @dataclasses.dataclass
 class Installed:
     clients: list
-    java: list
+    # Runs Kafka's tools, and the classes of `java/`.
+    java: ToolHost
     kafka_libs: pathlib.Path
 
 
+def cache(root):
+    return pathlib.Path(os.environ.get("INTEROP_CACHE", root / ".work" / "interop")).resolve()
+
+
 def everything(root, here, cache):
-    cache.mkdir(parents=True, exist_ok=True)
+    installed = java_only(root, here, cache)
     sources = here / "clients"
-    libs = kafka_libs(root)
-    log4j = here / "harness" / "log4j.properties"
-    java = ["java", *JVM_OPTIONS, f"-Dlog4j.configuration=file:{log4j}"]
-    clients = [
-        java_client(java, libs, sources / "java", cache / "java"),
+    installed.clients = [
+        Client("java", [*java_programs(here, installed.kafka_libs, sources / "java", cache / "java"), "Client"]),
         python_client("librdkafka", sources, cache),
         go_client(sources / "franz-go", cache / "franz-go"),
         node_client(sources / "kafkajs", cache / "kafkajs"),
         python_client("kafka-python", sources, cache),
     ]
-    return Installed(clients, [*java, "-cp", f"{libs}/*"], libs)
+    return installed
+
+
+def java_only(root, here, cache):
+    libs = kafka_libs(root)
+    return Installed([], ToolHost(java_programs(here, libs, here / "java", cache / "programs")), libs)
 
 
 def kafka_libs(root):
@@ -60,12 +69,26 @@ def kafka_libs(root):
     return pathlib.Path(found.decode().strip().splitlines()[-1])
 
 
-def java_client(java, libs, source, target):
+def application(here, cache, name, kafka_libs):
+    """What to put before a class of `apps/NAME`. Its jars are those of its pom.xml, else Kafka's."""
+    source, libs = here / "apps" / name, kafka_libs
+    if (source / "pom.xml").is_file():
+        libs = cache / f"{name}-libs"
+        if is_stale(source, libs):
+            run(["mvn", "--quiet", "--file", source / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={libs}"])
+            done(source, libs)
+    return [*java_programs(here, libs, source, cache / f"{name}-classes"), "-Xmx1g"]
+
+
+def java_programs(here, libs, source, target):
+    """Compiles a folder against the jars of `libs`: what to put before the name of one of its classes."""
     compiled_with = [jar.name for jar in libs.glob("kafka-clients-*.jar")]
-    if is_stale(source, target, compiled_with):
-        run(["javac", "-cp", f"{libs}/*", "-d", target, *source.glob("*.java")])
+    if any(source.glob("*.java")) and is_stale(source, target, compiled_with):
+        quick = [f"-J{option}" for option in JVM_OPTIONS]
+        run(["javac", *quick, "-proc:none", "-cp", f"{libs}/*", "-d", target, *source.glob("*.java")])
         done(source, target, compiled_with)
-    return Client("java", [*java, "-cp", f"{target}:{libs}/*", "Client"])
+    log4j = here / "harness" / "log4j.properties"
+    return ["java", *JVM_OPTIONS, f"-Dlog4j.configuration=file:{log4j}", "-cp", f"{target}:{source}:{libs}/*"]
 
 
 def python_client(name, sources, cache):

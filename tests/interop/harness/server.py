@@ -12,6 +12,7 @@ import time
 
 START_S = 60
 STOP_S = 20
+CLUSTER_ID = "aW50ZXJvcC1jbHVzdGVyLQ"
 # Below those that the kernel gives to whoever dials.
 PORTS = range(10_240, 28_000)
 
@@ -69,10 +70,8 @@ def running(options, root, work, kafka_libs, node_id=1, more="", listeners={}):
     properties.write_text(text + more)
     command = kafka(kafka_libs, properties) if options.kafka else raudal(options, root, properties)
     log = open(work / "server.log", "wb")
-    # KAFKA_* would be read as settings.
-    clean = {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")}
     process = subprocess.Popen(
-        command, stdout=log, stderr=subprocess.STDOUT, cwd=work, env=clean
+        command, stdout=log, stderr=subprocess.STDOUT, cwd=work, env=environment()
     )
     try:
         await_port(process, port, work / "server.log")
@@ -82,6 +81,11 @@ def running(options, root, work, kafka_libs, node_id=1, more="", listeners={}):
         process.kill()
         process.wait()
         log.close()
+
+
+def environment():
+    """KAFKA_* would be read as settings."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")}
 
 
 def raudal(options, root, properties):
@@ -94,9 +98,8 @@ def raudal(options, root, properties):
 def kafka(libs, properties):
     java = ["java", "-Xmx512m", "-cp", f"{libs}/*"]
     storage = [*java, "kafka.tools.StorageTool"]
-    cluster_id = subprocess.check_output([*storage, "random-uuid"], text=True).split()[-1]
     subprocess.run(
-        [*storage, "format", "-t", cluster_id, "-c", str(properties)],
+        [*storage, "format", "-t", CLUSTER_ID, "-c", str(properties)],
         check=True,
         stdout=subprocess.DEVNULL,
     )

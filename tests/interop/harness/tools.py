@@ -31,13 +31,7 @@ class Tools:
     def call(self, main_class, *arguments, stdin="", server=True):
         """Runs a tool; returns what it prints. A failure is an exception with the reason."""
         where = ["--bootstrap-server", self.target.bootstrap] if server else []
-        done = subprocess.run(
-            [*self.java, main_class, *where, *arguments],
-            input=stdin,
-            capture_output=True,
-            text=True,
-            timeout=TOOL_S,
-        )
+        done = self.java.run(main_class, [*where, *arguments], stdin, TOOL_S)
         if done.returncode != 0:
             raise Problem(f"exit code {done.returncode}: {done.stdout[-300:]} {done.stderr[-300:]}")
         return done.stdout

@@ -55,6 +55,8 @@ type Request struct {
 	SessionMs  int `json:"session_ms"`
 	Configs    map[string]string
 	Delete     bool
+	ID         string
+	Script     []Call
 }
 
 // Outcomes has an error per topic, or null.
@@ -79,7 +81,7 @@ func main() {
 	}
 	answer := map[string]func(string, Request) any{
 		"codecs": listCodecs, "create": create, "produce": produce, "consume": consume, "offsets": offsets,
-		"group": lookAtGroup, "configure": configureGroup,
+		"group": lookAtGroup, "configure": configureGroup, "transact": transact,
 	}[os.Args[1]](os.Args[2], request)
 	check(json.NewEncoder(os.Stdout).Encode(answer))
 }

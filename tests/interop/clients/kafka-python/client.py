@@ -12,6 +12,7 @@ from kafka.admin import NewTopic
 
 import login
 import member
+from transact import transact
 
 TIMEOUT_S = 30
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -138,7 +139,7 @@ def main():
     request = json.loads(sys.stdin.readline())
     if sys.argv[1] == "member":
         return member.run(sys.argv[2], request)
-    steps = {step.__name__: step for step in (codecs, create, produce, consume, offsets, member.group)}
+    steps = {step.__name__: step for step in (codecs, create, produce, consume, offsets, member.group, transact)}
     print(json.dumps(steps[sys.argv[1]](sys.argv[2], request)))
 
 

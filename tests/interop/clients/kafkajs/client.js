@@ -7,6 +7,7 @@ const path = require('path')
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = require('kafkajs')
 const login = require('./login')
 const member = require('./member')
+const transact = require('./transact')
 
 const TIMEOUT_MS = 30_000
 // A send makes one batch per partition, so large sends are the caller's to divide.
@@ -35,6 +36,8 @@ const connect = bootstrap =>
 const logCreator = () => entry => console.error(JSON.stringify(entry.log))
 
 const steps = {
+  transact: (bootstrap, request) => transact(connect(bootstrap), request),
+
   codecs() {
     const has = type => typeof CompressionCodecs[type] === 'function' && !isStub(type)
     const types = { snappy: CompressionTypes.Snappy, lz4: CompressionTypes.LZ4, zstd: CompressionTypes.ZSTD }
