@@ -105,7 +105,7 @@ watched: quick ## the console in Chromium, dashboards and alerts in Prometheus (
 	tests/monitoring/run target/quick
 
 .PHONY: chaos
-chaos: quick ## random faults by seed against a cluster of processes (DURATION=s RUNS=n RUN_SECONDS=s SEED=n TARGET=raudal or kafka)
+chaos: quick ## random faults by seed against a cluster of processes (DURATION=s RUNS=n RUN_SECONDS=s SEED=n LOAD=records or transactions TARGET=raudal or kafka)
 	$(CARGO) build --profile quick --locked -p cluster-tests --bin chaos --bin member
 	if [ "$${TARGET:-}" = kafka ]; then KAFKA_LIBS=$$(tests/tools kafka-libs); export KAFKA_LIBS; fi; \
 	RAUDAL_BIN=target/quick/raudal target/quick/chaos

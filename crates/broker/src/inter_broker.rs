@@ -8,10 +8,9 @@
 
 use std::sync::Arc;
 
-use metadata::BrokerRegistration;
 use net::server::{ConnectionContext, Place, PrefaceHandler, Prefixed, Socket, refuse_node};
 use net::tls;
-use rpc::transport::{Connection, Incoming, IncomingSender, address, is_news};
+use rpc::transport::{Connection, Incoming, IncomingSender, is_news};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use tracing::warn;
 
@@ -20,17 +19,6 @@ use crate::state::BrokerState;
 
 /// Connections that wait for the server to take them up: a few per broker of the cluster.
 const WAITING_MAX: usize = 256;
-
-/// Where a broker listens for others, in the form that a [`Dialler`](rpc::transport::Dialler) takes.
-pub(crate) fn address_of(broker: &BrokerRegistration, listener_name: &str) -> Option<String> {
-    let listener = broker.listener(listener_name)?;
-    let host_and_port = if listener.host.contains(':') {
-        format!("[{}]:{}", listener.host, listener.port)
-    } else {
-        format!("{}:{}", listener.host, listener.port)
-    };
-    Some(address(&host_and_port, listener.security_protocol))
-}
 
 /// Hands HTTP/2 connections over. Closes those that come while too many wait, or after the server ended.
 #[derive(Clone, Debug)]

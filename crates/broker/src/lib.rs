@@ -34,6 +34,7 @@ mod metered;
 mod observer;
 mod partition;
 mod partitions;
+mod peer_address;
 mod producer_ids;
 mod random_id;
 mod recently_lost;

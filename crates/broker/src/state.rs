@@ -135,8 +135,12 @@ impl BrokerState {
             workers: Arc::clone(&workers),
         };
         let producer_ids = Arc::new(ProducerIds::new());
-        let transactions =
-            Transactions::new(&options.config, broker.clone(), Arc::clone(&producer_ids));
+        let transactions = Transactions::new(
+            &options.config,
+            options.dialler.clone(),
+            broker.clone(),
+            Arc::clone(&producer_ids),
+        );
         let groups = Groups::new(Arc::clone(&options.config), broker, options.dialler.clone());
         let subscriptions =
             Subscriptions::new(&options.config.client_telemetry, &options.clock, &images);

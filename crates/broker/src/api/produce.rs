@@ -35,13 +35,15 @@ const FIRST_VERSION_WITH_HINTS: i16 = 10;
 const FIRST_VERSION_WITH_ZSTD: i16 = 7;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
-    let id = request.transactional_id.clone();
-    match id.filter(|id| ctx.may(Operation::Write, ResourceKind::TransactionalId, id)) {
-        Some(id) => tickets::get(ctx, id, request, |ctx, request, tickets| {
+    let Some(id) = request.transactional_id.clone() else {
+        return append(ctx, request, None);
+    };
+    if ctx.may(Operation::Write, ResourceKind::TransactionalId, &id) {
+        return tickets::get(ctx, id, request, |ctx, request, tickets| {
             append(ctx, request, Some(tickets))
-        }),
-        None => append(ctx, request, None),
+        });
     }
+    append(ctx, request, None)
 }
 
 /// Without tickets no batch may be part of a transaction.
@@ -51,6 +53,9 @@ fn append(ctx: &Ctx<'_>, request: ProduceRequest, tickets: Option<&Tickets>) -> 
         ctx,
         acks: request.acks,
         tickets,
+        is_id_refused: request.transactional_id.is_some()
+            && tickets.is_none()
+            && tickets::are_needed(&request),
         now_ms: ctx.state.clock.wall_ms(),
         hints: Hints::new(&ctx.state.images, &image, &ctx.connection.listener),
         unfinished: Vec::new(),
@@ -86,6 +91,8 @@ struct Produce<'a> {
     ctx: &'a Ctx<'a>,
     acks: i16,
     tickets: Option<&'a Tickets>,
+    /// It has records of a transaction whose id the client may not use. As in Kafka, no topic is looked at then.
+    is_id_refused: bool,
     now_ms: TimestampMs,
     hints: Hints<'a>,
     /// Partitions whose records are not where the producer wants them yet.
@@ -97,7 +104,10 @@ impl Produce<'_> {
     fn topic(&mut self, place: usize, topic: TopicProduceData) -> TopicProduceResponse {
         let name = topic.name.clone();
         let topic_ref = topic_ref(self.ctx.version(), &name, topic.topic_id);
-        let permitted = self.ctx.check_topic(Operation::Write, topic_ref);
+        let permitted = match self.is_id_refused {
+            true => Err(ErrorCode::TransactionalIdAuthorizationFailed),
+            false => self.ctx.check_topic(Operation::Write, topic_ref),
+        };
         let partitions = topic.partition_data.into_iter().enumerate();
         let partition_responses = partitions
             .map(|(partition_place, data)| {

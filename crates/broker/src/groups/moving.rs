@@ -18,8 +18,8 @@ use types::{Offset, PartitionIndex};
 
 use super::Groups;
 use crate::hosting::{Hosted, WriteFailure};
-use crate::inter_broker::address_of;
 use crate::partition::MayNot;
+use crate::peer_address::address_of;
 
 /// Bytes of one batch at most.
 const BATCH_BYTES: usize = 1 << 20;

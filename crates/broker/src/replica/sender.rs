@@ -14,8 +14,8 @@ use types::BrokerEpoch;
 use super::conversation::{Conversation, Ended};
 use super::peers::Peer;
 use crate::error::BrokerError;
-use crate::inter_broker::address_of;
 use crate::partition::Connection;
+use crate::peer_address::address_of;
 use crate::state::BrokerState;
 
 /// Between two attempts to connect.

@@ -268,6 +268,8 @@ async fn the_first_protocol_writes_only_where_its_open_transaction_was_announced
     );
     assert_code(client.stage(4, 0, 5).await, ErrorCode::TransactionAbortable);
     assert_eq!(client.add(&["t"]).await, [0]);
+    let overtaking = client.write(FIRST, 0, 1).await;
+    assert_code(overtaking, ErrorCode::OutOfOrderSequenceNumber);
     assert_eq!(client.write(FIRST, 0, 0).await, 0);
     assert_eq!(client.end(FIRST, 0, false).await, 0);
     client.has_state("CompleteAbort").await;
@@ -302,14 +304,15 @@ async fn records_whose_transaction_ends_while_they_are_verified_do_not_begin_ano
     tokio::join!(client.add(&["t"]), broker.follow_to(2));
     let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
     let producer = types::ProducerIdAndEpoch::new(7, 0);
-    let ticket = partition
-        .question(producer)
-        .expect("not open")
-        .confirmed(false);
+    let question = partition.question(producer).expect("not open");
     tokio::join!(client.end(FIRST, 0, false), broker.follow_to(3));
     client.has_state("CompleteAbort").await;
-    let appended = partition.append(Some(ticket), &record(0, 0), true, true, START_MS);
-    assert!(appended.is_err(), "{appended:?}");
+    // Also where the client sends its records in the second protocol, and its `EndTxn` in the first.
+    for bumps_epoch in [false, true] {
+        let ticket = Some(question.confirmed(bumps_epoch));
+        let appended = partition.append(ticket, &record(0, 0), true, true, START_MS);
+        assert!(appended.is_err(), "{appended:?}");
+    }
     assert_eq!((broker.stable_end(), broker.end_of("t")), (1, 1));
 }
 

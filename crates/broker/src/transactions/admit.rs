@@ -37,14 +37,6 @@ pub(crate) enum Unadmitted {
 }
 
 impl Unadmitted {
-    /// Whether the producer sends the same batch again.
-    pub(crate) const fn is_retried(self) -> bool {
-        matches!(
-            self,
-            Self::Unanswered | Self::Refused(ErrorCode::ConcurrentTransactions)
-        )
-    }
-
     /// The code for a producer that knows `TRANSACTION_ABORTABLE` or not. Each API has its own for "try again".
     pub(crate) const fn code(self, knows_abortable: bool, try_again: ErrorCode) -> ErrorCode {
         match self {
@@ -130,7 +122,7 @@ impl Admitting {
                 state
                     .transactions
                     .peers
-                    .call(state, coordinator, &request, VERSION)
+                    .call(state.broker_epoch(), coordinator, &request, VERSION)
                     .await?
             }
         };

@@ -63,7 +63,7 @@ fn send(
     let sent = match markers.leader == state.node_id() {
         true => Either::Left(write_requested(state, request)),
         false => Either::Right(state.transactions.peers.call(
-            state,
+            state.broker_epoch(),
             markers.leader,
             &request,
             VERSION,

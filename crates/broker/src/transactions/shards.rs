@@ -11,6 +11,7 @@ use coordinator::transaction::{
     partition_of,
 };
 use metadata::Delta;
+use rpc::transport::Dialler;
 use tokio::sync::oneshot;
 use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex};
@@ -34,15 +35,16 @@ pub(crate) struct Transactions {
 
 impl Transactions {
     pub(crate) fn new(
-        config: &ServerConfig,
+        config: &Arc<ServerConfig>,
+        dialler: Dialler,
         broker: Surroundings,
         producer_ids: Arc<ProducerIds>,
     ) -> Arc<Self> {
         Arc::new_cyclic(|me| Self {
+            peers: Peers::new(Arc::clone(config), Arc::clone(&broker.images), dialler),
             shards: Shards::new(me.clone(), broker),
             producer_ids,
             chores: Chores::default(),
-            peers: Peers::default(),
             timed_out: AtomicU64::new(0),
             settings: Settings {
                 timeout_max: config.transactions.transaction_max_timeout,
@@ -107,8 +109,7 @@ impl Transactions {
 
     /// Another image is shown.
     pub(crate) fn on_image(&self, delta: &Delta) {
-        self.peers
-            .forget(delta.brokers.keys(), &self.shards.broker.images.newest());
+        self.peers.forget(delta.brokers.keys());
         if delta.topics.is_empty() {
             return;
         }

@@ -19,7 +19,7 @@ use types::{LeaderEpoch, TimestampMs};
 use super::reserve::Reservation;
 use super::{AppendInfo, EpochsFile, Log, ValidatedBatch};
 use crate::producers::Verdict;
-use crate::{AppendError, Error};
+use crate::{AppendError, Error, Origin};
 
 /// A batch with the header that it gets in the log.
 struct Placed<'a> {
@@ -58,7 +58,7 @@ impl Log {
     ///
     /// A retry of one of a producer's last five batches writes nothing, and returns the offsets of the first attempt
     /// with `duplicate` set. Several batches in one call must be from one producer, and either all of them are retries
-    /// or none is. A marker comes alone. Transactions are checked by each batch's [`Origin`](crate::Origin).
+    /// or none is. A marker comes alone. Transactions are checked by each batch's [`Origin`].
     ///
     /// # Errors
     /// See [`AppendError`]; the log is unchanged. A full disk only refuses the append; a failing one takes the whole
@@ -89,6 +89,12 @@ impl Log {
             });
         }
         self.write(&placed)?;
+        if let [marker] = batches
+            && marker.origin == (Origin::Marker { bumps_epoch: false })
+        {
+            self.producers
+                .on_marker_of_same_epoch(marker.header().producer_id);
+        }
         self.info(&placed, false)
     }
 

@@ -32,7 +32,7 @@ impl Log {
         self.producers.check_admission(producer, admission)
     }
 
-    /// Notes that the coordinator could not be asked about the batch with this first sequence. Later batches of the
+    /// Notes that the coordinator has not confirmed the batch with this first sequence. Later batches of the
     /// epoch are out of order until that one is appended, a marker comes, or `producer.id.expiration.ms` has passed.
     pub fn on_unverified(&mut self, producer: ProducerIdAndEpoch, base_sequence: i32) {
         let now_ms = self.now_ms();

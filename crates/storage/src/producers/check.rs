@@ -133,8 +133,10 @@ impl Producers {
     ) -> bool {
         match self.get(producer.id) {
             // The marker of the transaction before has this one's epoch, and often comes while the coordinator is
-            // asked. This one's own marker has a higher epoch.
-            Some(known) if bumps_epoch && known.epoch == producer.epoch => false,
+            // asked. This one's own marker has a higher epoch, unless its client mixes the protocols.
+            Some(known) if bumps_epoch && known.epoch == producer.epoch => {
+                known.same_epoch_markers_end > asked_at
+            }
             Some(known) => known.markers_end > asked_at,
             None => self.forgotten_markers_end > asked_at,
         }
@@ -166,7 +168,7 @@ impl Producers {
         Ok(())
     }
 
-    /// Notes that the coordinator could not be asked about the batch with this first sequence. Later batches of the
+    /// Notes that the coordinator has not confirmed the batch with this first sequence. Later batches of the
     /// epoch are out of order until that one is appended, a marker comes, or the note expires.
     pub fn on_unverified(
         &mut self,

@@ -64,6 +64,8 @@ pub(crate) struct Producer {
     pub(crate) transaction_start: Option<Offset>,
     /// Its markers lie below this offset. A snapshot does not have it, so there it is the snapshot's offset.
     pub(crate) markers_end: Offset,
+    /// The same for those that this replica has appended as the leader, and that have not bumped the epoch.
+    pub(crate) same_epoch_markers_end: Offset,
     /// The largest timestamp of the last batch or transaction marker, as the producer sent it.
     pub(crate) last_timestamp: TimestampMs,
     /// When the producer last wrote, for expiry: by the broker's clock if that is known, else the batch's timestamp.
@@ -78,6 +80,7 @@ impl Producer {
             batches: Vec::new(),
             coordinator_epoch: NO_COORDINATOR_EPOCH,
             markers_end,
+            same_epoch_markers_end: 0,
             transaction_start: None,
             last_timestamp: -1,
             last_seen_ms: 0,

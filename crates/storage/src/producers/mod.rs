@@ -130,6 +130,13 @@ impl Producers {
         }
     }
 
+    /// The leader has appended the producer's last marker, which has not bumped the epoch. The log does not say that.
+    pub fn on_marker_of_same_epoch(&mut self, id: ProducerId) {
+        if let Some(producer) = self.by_id.get_mut(&id) {
+            producer.same_epoch_markers_end = producer.markers_end;
+        }
+    }
+
     /// Adds a marker that is in the log. Returns the transaction that it aborts, if one was open.
     pub fn on_marker(
         &mut self,

@@ -1,4 +1,4 @@
-//! Producers whose first batch was turned away because the transaction coordinator could not be asked.
+//! Producers whose first batch was turned away because the transaction coordinator has not confirmed it.
 //!
 //! A producer that the log does not know may begin with any sequence. If its second batch were taken while the first is
 //! being retried, the first would be out of order for good.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use coordinator::transaction::Protocol;
 use net::server::Reply;
 use protocol::Str;
-use protocol::messages::produce::ProduceRequest;
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest};
 use protocol::records::BatchHeader;
 use replication::PartitionKey;
 use security::acl::Operation;
@@ -82,7 +82,7 @@ pub(super) fn get(
         let verdicts = admitting.ask(&state).await;
         for ((partition, verdict), sequence) in admitting.partitions().zip(verdicts).zip(sequences)
         {
-            if verdict.is_err_and(Unadmitted::is_retried) {
+            if verdict.is_err() {
                 partition.on_unverified(producer, sequence);
             }
             tickets.by_partition.insert(partition.key(), verdict);
@@ -105,10 +105,7 @@ fn transactional_batches(
             continue;
         }
         for data in &topic.partition_data {
-            if let Some(records) = &data.records
-                && let Ok(header) = BatchHeader::parse(&records.to_bytes())
-                && header.is_transactional()
-                && header.has_producer()
+            if let Some(header) = transactional_header(data)
                 && let Ok(partition) = lookup::find(ctx.state, &image, topic_ref, data.index)
                 && !is_internal(&partition.topic_partition().topic)
             {
@@ -117,4 +114,15 @@ fn transactional_batches(
         }
     }
     batches
+}
+
+/// Whether any batch of the request is part of a transaction.
+pub(super) fn are_needed(request: &ProduceRequest) -> bool {
+    let mut all = request.topic_data.iter().flat_map(|it| &it.partition_data);
+    all.any(|data| transactional_header(data).is_some())
+}
+
+fn transactional_header(data: &PartitionProduceData) -> Option<BatchHeader> {
+    let header = BatchHeader::parse(&data.records.as_ref()?.to_bytes()).ok()?;
+    (header.is_transactional() && header.has_producer()).then_some(header)
 }

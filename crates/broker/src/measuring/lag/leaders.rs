@@ -12,8 +12,8 @@ use tracing::debug;
 use types::NodeId;
 
 use super::leader;
-use crate::inter_broker::address_of;
 use crate::measured::lag::{Behind, Measurement};
+use crate::peer_address::address_of;
 use crate::state::BrokerState;
 
 /// How long a leader may take. A scrape waits 2 s for the whole measurement.
