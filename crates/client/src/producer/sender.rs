@@ -39,7 +39,7 @@ enum Event {
     Answered(i32, Vec<Parcel>, Result<ProduceResponse>),
     Identified(Result<Identity>),
     Refreshed(Result<()>),
-    Added(Result<Vec<TopicPartition>>),
+    Added(super::transactional::Added),
 }
 
 /// The state of the task.

@@ -9,6 +9,7 @@ use super::{Flushing, Producer};
 use crate::Result;
 use crate::transaction::requests::Coordinator;
 use crate::transaction::state::Transaction;
+use crate::transaction::state::Tries;
 
 impl Producer {
     /// From now on all records belong to transactions. None has been queued yet.
@@ -38,12 +39,13 @@ impl Producer {
     }
 }
 
+/// The partitions that were added to the transaction.
+pub(super) type Added = Result<(Vec<TopicPartition>, Tries)>;
+
 impl Shared {
     /// The request that tells the coordinator of all new partitions with a waiting batch, ready or not. `None` while
     /// another one is in flight.
-    pub(super) fn add_to_transaction(
-        &self,
-    ) -> Option<impl Future<Output = Result<Vec<TopicPartition>>> + use<>> {
+    pub(super) fn add_to_transaction(&self) -> Option<impl Future<Output = Added> + use<>> {
         let mut accumulator = self.accumulator.lock();
         let (topics, transaction) = accumulator.topics_and_transaction();
         let transaction = transaction.filter(|it| it.is_open() && !it.is_adding())?;
@@ -59,11 +61,11 @@ impl Shared {
         accumulator.transaction.as_mut()?.on_adding();
         Some(async move {
             let added = coordinator.add_partitions(identity, &partitions).await;
-            added.map(|()| partitions)
+            added.map(|tries| (partitions, tries))
         })
     }
 
-    pub(super) fn on_added(&self, added: Result<Vec<TopicPartition>>) {
+    pub(super) fn on_added(&self, added: Added) {
         if let Some(transaction) = &mut self.accumulator.lock().transaction {
             transaction.on_added(added);
         }

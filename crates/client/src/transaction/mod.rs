@@ -27,8 +27,10 @@
 //!     producer.commit().await
 //! };
 //! let mut outcome = copied.await;
-//! while let Err(TransactionError::CommitUnknown(_)) = outcome {
-//!     outcome = producer.commit().await;
+//! for _ in 0..3 {
+//!     if let Err(TransactionError::CommitUnknown(_)) = outcome {
+//!         outcome = producer.commit().await;
+//!     }
 //! }
 //! if let Err(TransactionError::MustAbort(_)) = outcome {
 //!     consumer.rewind();
@@ -172,14 +174,17 @@ impl TransactionalProducer {
         let sent = async {
             if must_add {
                 let group_id = offsets.group_id();
-                self.coordinator.add_group(identity, group_id).await?;
+                let tries = self.coordinator.add_group(identity, group_id).await?;
+                self.decide(|it| it.on_succeeded(tries));
             }
             let committed = self
                 .coordinator
                 .commit_offsets(identity, protocol, member, offsets);
             committed.await
         };
-        let result = sent.await;
+        let result = sent
+            .await
+            .map(|tries| self.decide(|it| it.on_succeeded(tries)));
         self.decide(|it| it.on_offsets_answered(result))
     }
 

@@ -18,7 +18,7 @@ use protocol::messages::txn_offset_commit::{
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, Uuid};
 
-use super::state::EndTry;
+use super::state::{EndTry, Tries};
 use super::{GroupMember, GroupOffsets, TransactionProtocol};
 use crate::request::Target;
 use crate::{Client, Error, Result};
@@ -70,7 +70,7 @@ impl Coordinator {
             producer_epoch: current.epoch.0,
         };
         let check = |it: &InitProducerIdResponse| self.check(it.error_code, "take");
-        let response = self.ask(self.target(), i16::MAX, make, check).await?;
+        let (response, _) = self.ask(self.target(), i16::MAX, make, check).await?;
         let (id, epoch) = (response.producer_id, response.producer_epoch);
         Ok(ProducerIdAndEpoch::new(id, epoch))
     }
@@ -80,7 +80,7 @@ impl Coordinator {
         &self,
         identity: ProducerIdAndEpoch,
         partitions: &[TopicPartition],
-    ) -> Result<()> {
+    ) -> Result<Tries> {
         let mut by_topic: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
         for key in partitions {
             by_topic.entry(&key.topic).or_default().push(key.partition);
@@ -111,11 +111,15 @@ impl Coordinator {
             }
         };
         let asked = self.ask(self.target(), ADD_PARTITIONS_MAX, make, check);
-        asked.await.map(drop)
+        Ok(asked.await?.1)
     }
 
     /// Adds the partition with a group's offsets to the transaction.
-    pub(super) async fn add_group(&self, identity: ProducerIdAndEpoch, group: &str) -> Result<()> {
+    pub(super) async fn add_group(
+        &self,
+        identity: ProducerIdAndEpoch,
+        group: &str,
+    ) -> Result<Tries> {
         let make = |_version| AddOffsetsToTxnRequest {
             transactional_id: self.id(),
             producer_id: identity.id.0,
@@ -125,7 +129,7 @@ impl Coordinator {
         let what = format!("add group {group} to");
         let check = |it: &AddOffsetsToTxnResponse| self.check(it.error_code, &what);
         let asked = self.ask(self.target(), i16::MAX, make, check);
-        asked.await.map(drop)
+        Ok(asked.await?.1)
     }
 
     /// Writes offsets that are pending until the transaction ends.
@@ -135,7 +139,7 @@ impl Coordinator {
         protocol: TransactionProtocol,
         member: &GroupMember,
         offsets: &GroupOffsets,
-    ) -> Result<()> {
+    ) -> Result<Tries> {
         let group = offsets.group_id();
         let topics = topics(offsets);
         let cap = match protocol {
@@ -168,7 +172,7 @@ impl Coordinator {
             Ok(())
         };
         let asked = self.ask(Target::PendingOffsets(group), cap, make, check);
-        asked.await.map(drop)
+        Ok(asked.await?.1)
     }
 
     /// Commits or aborts. Returns the identity for the next transaction, in the second protocol.
@@ -202,7 +206,7 @@ impl Coordinator {
             }
             self.check(response.error_code, what)
         };
-        let response = self.ask(self.target(), cap, make, check).await?;
+        let (response, _) = self.ask(self.target(), cap, make, check).await?;
         let next = ProducerIdAndEpoch::new(response.producer_id, response.producer_epoch);
         Ok((response.producer_id >= 0).then_some(next))
     }
@@ -214,9 +218,18 @@ impl Coordinator {
         cap: i16,
         make: impl Fn(i16) -> R,
         check: impl Fn(&R::Response) -> Result<()>,
-    ) -> Result<R::Response> {
-        let (_version, response) = self.client.request_up_to(cap, target, make, &check).await?;
-        check(&response).map(|()| response)
+    ) -> Result<(R::Response, Tries)> {
+        let (_version, answered) = self
+            .client
+            .request_noting_retries(cap, target, make, &check)
+            .await?;
+        check(&answered.response)?;
+        let tries = if answered.is_repeated {
+            Tries::Several
+        } else {
+            Tries::One
+        };
+        Ok((answered.response, tries))
     }
 
     fn target(&self) -> Target<'_> {

@@ -38,7 +38,8 @@ enum Phase {
     Doomed(Error),
     /// `EndTxn` is requested.
     Ending(Outcome),
-    /// The transaction has ended, and the next one needs another epoch.
+    /// The transaction has ended, and the next one needs another epoch. With `Commit` the application does not know yet
+    /// that it has committed, and must not be told anything else.
     Bumping(Outcome),
     Finished(TransactionError),
 }
@@ -67,6 +68,15 @@ pub(crate) enum Step {
     /// Send `InitProducerId` with the current epoch.
     BumpEpoch,
     Done,
+}
+
+/// How a request has succeeded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tries {
+    /// No other copy of it can be on its way.
+    One,
+    /// An earlier try may still arrive.
+    Several,
 }
 
 /// What happens to one of the tries of `EndTxn`.
@@ -132,10 +142,10 @@ impl Transaction {
             Phase::Ready => wrong("no transaction is open"),
             Phase::Open => wrong("a transaction is open"),
             Phase::Doomed(cause) => TransactionError::MustAbort(cause.clone()),
-            Phase::Ending(Outcome::Commit) => {
+            Phase::Ending(Outcome::Commit) | Phase::Bumping(Outcome::Commit) => {
                 TransactionError::CommitUnknown(not_done(call, "a commit has no answer yet"))
             }
-            Phase::Ending(Outcome::Abort) | Phase::Bumping(_) => {
+            Phase::Ending(Outcome::Abort) | Phase::Bumping(Outcome::Abort) => {
                 TransactionError::MustAbort(not_done(call, "the coordinator owes an answer"))
             }
             Phase::Finished(error) => error.clone(),
@@ -178,12 +188,20 @@ impl Transaction {
         self.progress.is_adding = true;
     }
 
-    pub(crate) fn on_added(&mut self, added: Result<Vec<TopicPartition>>) {
+    pub(crate) fn on_added(&mut self, added: Result<(Vec<TopicPartition>, Tries)>) {
         self.progress.is_adding = false;
         match added {
-            Ok(partitions) => self.progress.partitions.extend(partitions),
+            Ok((partitions, tries)) => {
+                self.progress.partitions.extend(partitions);
+                self.on_succeeded(tries);
+            }
             Err(error) => self.on_failure(error),
         }
+    }
+
+    /// A request to a coordinator has succeeded.
+    pub(crate) fn on_succeeded(&mut self, tries: Tries) {
+        self.progress.has_doubts |= tries == Tries::Several;
     }
 
     /// Offsets are about to be sent. Returns whether the coordinator must be told of the group first.
@@ -252,10 +270,7 @@ impl Transaction {
                 Ok(Step::End)
             }
             (Phase::Ending(requested), _) if *requested == outcome => Ok(Step::End),
-            (Phase::Bumping(_), Outcome::Abort) | (Phase::Bumping(Outcome::Commit), _) => {
-                self.phase = Phase::Bumping(outcome);
-                Ok(Step::BumpEpoch)
-            }
+            (Phase::Bumping(ended), _) if *ended == outcome => Ok(Step::BumpEpoch),
             (_, Outcome::Commit) => Err(self.obstacle("commit")),
             (_, Outcome::Abort) => Err(self.obstacle("abort")),
         }
@@ -337,7 +352,11 @@ impl Transaction {
                 self.identity = identity;
                 return Ok(self.become_ready());
             }
-            Err(error) if may_pass(&error) => TransactionError::MustAbort(error),
+            Err(error) if may_pass(&error) => {
+                // A commit is reported now. An abort, of nothing, then tries the bump again.
+                self.phase = Phase::Bumping(Outcome::Abort);
+                TransactionError::MustAbort(error)
+            }
             Err(error) => {
                 self.finish(error);
                 self.obstacle("abort")

@@ -64,7 +64,7 @@ fn the_first_protocol_adds_each_partition_and_group_once_in_each_transaction() {
     let partition = || TopicPartition::new("t", 0);
     assert!(it.must_add(partition));
     it.on_adding();
-    it.on_added(Ok(vec![partition()]));
+    it.on_added(Ok((vec![partition()], Tries::One)));
     assert!(!it.must_add(partition) && !it.is_adding());
     for is_first in [true, false] {
         assert_eq!(it.on_sending_offsets("g"), is_first);
@@ -138,6 +138,26 @@ fn a_repeated_commit_of_the_first_protocol_succeeds_even_if_the_bump_after_it_fa
     let bumped = it.on_bumped(Err(refused(E::ProducerFenced)));
     assert_eq!(bumped.unwrap(), Step::Done);
     assert!(matches!(it.begin(), Err(T::Fenced(_))));
+}
+
+#[test]
+fn the_first_protocol_bumps_its_epoch_after_a_request_that_succeeded_at_its_second_try() {
+    let mut it = with_record(V1);
+    it.on_succeeded(Tries::Several);
+    assert_eq!(end(&mut it, Commit, Ok(None)).unwrap(), Step::BumpEpoch);
+}
+
+#[test]
+fn a_commit_that_was_cancelled_during_its_bump_cannot_pass_for_an_abort() {
+    let mut it = with_record(V1);
+    it.on_succeeded(Tries::Several);
+    end(&mut it, Commit, Ok(None)).unwrap();
+    it.give_up();
+    assert!(matches!(it.end(Abort), Err(T::CommitUnknown(_))));
+    assert!(matches!(it.begin(), Err(T::CommitUnknown(_))));
+    assert_eq!(it.end(Commit).unwrap(), Step::BumpEpoch);
+    assert_eq!(it.on_bumped(Err(silence())).unwrap(), Step::Done);
+    assert_eq!(it.end(Abort).unwrap(), Step::BumpEpoch);
 }
 
 #[test]
