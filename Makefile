@@ -55,7 +55,7 @@ test: setup ## all tests of the workspace; those that need Kafka's jars use KAFK
 	$(CARGO) test --quiet --locked --workspace --doc
 
 .PHONY: sim
-sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups or --voters; crates/sim)
+sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions or --voters; crates/sim)
 	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
 
 .PHONY: mutants

@@ -1,6 +1,7 @@
 //! What administrators want, as the requests that their tools send.
 
 use controller::decide::Election;
+use metadata::feature::TRANSACTION_VERSION;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
@@ -12,12 +13,14 @@ use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
+use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use protocol::{Request, Str, frame};
 use rpc::ForwardRequest;
 use types::PartitionIndex;
 
 use crate::group::{OFFSETS, READ, READ_PARTITIONS};
 use crate::plan::topic_name;
+use crate::transaction::{OUTPUT, TRANSACTIONS};
 
 /// What an administrator wants.
 #[derive(Clone, Debug)]
@@ -30,6 +33,8 @@ pub enum Admin {
     Reassign(u8, PartitionIndex, Option<Vec<i32>>),
     /// Topic, minimum.
     SetMinIsr(u8, u8),
+    /// The level.
+    SetTransactionVersion(i16),
     /// Preferred leaders.
     Elect,
     /// A replica that is left, where none is known to have everything.
@@ -78,6 +83,16 @@ pub fn request(admin: &Admin) -> ForwardRequest {
             }],
             validate_only: false,
         }),
+        Admin::SetTransactionVersion(level) => forward(&UpdateFeaturesRequest {
+            feature_updates: vec![FeatureUpdateKey {
+                feature: Str::from(TRANSACTION_VERSION),
+                max_version_level: *level,
+                // An upgrade, or a safe downgrade.
+                upgrade_type: if *level == 2 { 1 } else { 2 },
+                ..FeatureUpdateKey::default()
+            }],
+            ..UpdateFeaturesRequest::default()
+        }),
         Admin::Elect => elect(Election::Preferred),
         Admin::ElectUncleanly => elect(Election::Unclean),
     }
@@ -104,7 +119,7 @@ fn create(name: Str, topic: u8, factor: u8, min_isr: u8) -> CreateTopicsRequest 
             name,
             num_partitions: match topic {
                 READ => READ_PARTITIONS,
-                OFFSETS => 2,
+                OFFSETS | TRANSACTIONS | OUTPUT => 2,
                 _ => 1 + i32::from(topic % 2),
             },
             replication_factor: i16::from(factor),

@@ -95,6 +95,14 @@ pub enum Timer {
     Load(Key, LeaderEpoch, Offset),
     /// A broker looks at the deadlines of groups.
     Groups(Key),
+    /// A broker that began to lead in that epoch has read the transactions' log, up to there.
+    LoadTransactions(Key, LeaderEpoch, Offset),
+    /// A broker looks at the deadlines of transactions.
+    Transactions(Key),
+    /// A broker stops waiting for the answer to its call of that number.
+    Unanswered(u64),
+    /// A broker compacts its logs.
+    Clean,
     /// A controller looks at its term, its sessions and its mailbox.
     Tick,
     /// The active controller hears that the session of that registration of a broker broke.

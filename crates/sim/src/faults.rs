@@ -130,6 +130,9 @@ impl World {
             Fault::SetMinIsr { topic, min_isr } => {
                 self.ask_admin(Admin::SetMinIsr(topic, min_isr));
             }
+            Fault::SetTransactionVersion { level } => {
+                self.ask_admin(Admin::SetTransactionVersion(level));
+            }
             Fault::Elect => self.ask_admin(Admin::Elect),
             Fault::DeleteRecords {
                 topic,

@@ -5,7 +5,7 @@
 //! ```text
 //! run ─▶ plan (what the seed stands for) ─▶ world: queue of events, clock, processes
 //!                                             │
-//!        faults ── net ── client ── group ── broker ── quorum          each an `impl World`
+//!        faults ── net ── client ── group ── transaction ── broker ── quorum     each an `impl World`
 //!                                             │
 //!                                        invariants           look at all of it
 //! ```
@@ -27,5 +27,6 @@ pub mod quorum;
 pub mod run;
 pub mod scene;
 pub mod trace;
+pub mod transaction;
 pub mod voters;
 pub mod world;

@@ -11,30 +11,20 @@
 //! A record is a batch of its own, so offsets have no gaps. Epochs follow the rules of
 //! `storage`'s leader epoch cache; after a restart they are read again from the records.
 
+pub mod compact;
+mod record;
+mod transactions;
+
 use std::collections::BTreeMap;
 
 use replication::{EpochHistory, Position};
 use storage::SegmentTimes;
+use storage::producers::Producers;
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
 
 use crate::mutant::{self, Glue};
-
-/// A batch of one record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Record {
-    /// The epoch of the leader that appended it.
-    pub epoch: LeaderEpoch,
-    /// What it says: unique among all that is ever sent.
-    pub value: u64,
-    /// The producer; 0 if it does not count its records.
-    pub producer: u32,
-    /// The producer's count.
-    pub sequence: i32,
-    /// When its producer says that it was made.
-    pub timestamp: TimestampMs,
-    /// Whether a power cut left only half of it on disk.
-    pub is_torn: bool,
-}
+pub use record::{Batch, Cleaned, Part, Record};
+pub use transactions::Transactions;
 
 /// Records of one segment. Segments begin at multiples of it.
 const SEGMENT: Offset = 8;
@@ -52,6 +42,9 @@ pub struct Log {
     producers: BTreeMap<u32, Last>,
     /// The producers as they were at the log's start: what a producer snapshot keeps.
     producers_at_start: BTreeMap<u32, Last>,
+    /// Its transactions.
+    pub transactions: Transactions,
+    transactions_at_start: Transactions,
     /// When each segment was last written, as the clock said then.
     modified: BTreeMap<Offset, TimestampMs>,
     written_end: Offset,
@@ -74,7 +67,7 @@ pub enum Verdict {
 impl Log {
     /// An empty log.
     #[must_use]
-    pub const fn new(topic_id: TopicId) -> Self {
+    pub fn new(topic_id: TopicId) -> Self {
         Self {
             topic_id,
             start: 0,
@@ -82,6 +75,8 @@ impl Log {
             epochs: Vec::new(),
             producers: BTreeMap::new(),
             producers_at_start: BTreeMap::new(),
+            transactions: Transactions::default(),
+            transactions_at_start: Transactions::default(),
             modified: BTreeMap::new(),
             written_end: 0,
             durable_end: 0,
@@ -195,6 +190,7 @@ impl Log {
             self.assign(record.epoch, offset);
         }
         note(&mut self.producers, &record, offset);
+        self.transactions.note(&record, offset, now);
         self.records.push(record);
         if !mutant::is(Glue::AckBeforeWrite) {
             self.written_end = self.end();
@@ -255,6 +251,8 @@ impl Log {
         while self.start < offset {
             let record = self.records.remove(0);
             note(&mut self.producers_at_start, &record, self.start);
+            self.transactions_at_start
+                .note(&record, self.start, record.timestamp);
             self.start += 1;
         }
         let gone = self
@@ -345,7 +343,27 @@ impl Log {
             self.high_watermark_checkpoint.clamp(self.start, self.end());
     }
 
+    /// Exclusive end of what a `read_committed` consumer may read.
+    #[must_use]
+    pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
+        let producers = &self.transactions.producers;
+        producers.last_stable_offset(self.start, high_watermark)
+    }
+
+    /// Reads the transactions again, from the snapshot at the log's start.
+    fn load_transactions(&mut self) {
+        self.transactions = self.transactions_at_start.clone();
+        let last_segment = self.end() / SEGMENT * SEGMENT;
+        for (offset, record) in (self.start..).zip(&self.records) {
+            if offset == last_segment && mutant::is(Glue::SnapshotForgetsTransactions) {
+                self.transactions.producers = Producers::default();
+            }
+            self.transactions.note(record, offset, record.timestamp);
+        }
+    }
+
     fn load_producers(&mut self) {
+        self.load_transactions();
         self.producers = self.producers_at_start.clone();
         for (offset, record) in (self.start..).zip(&self.records) {
             note(&mut self.producers, record, offset);

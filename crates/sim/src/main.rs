@@ -6,6 +6,7 @@
 //! sim --seed 1000 --runs 500  these seeds
 //! sim --mutant glue::LogByName --runs 5000   until the mistake is found
 //! sim --mutants --runs 4000   every mistake, each with so many seeds at most
+//! sim --mutants --groups      those that runs with groups look for
 //! ```
 //!
 //! Mistakes in the product are only there if it runs as `cargo xtask mutants --`.
@@ -47,6 +48,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
         match word.as_str() {
             "--trace" => arguments.options.is_traced = true,
             "--groups" => arguments.options.scene = Scene::Groups,
+            "--transactions" => arguments.options.scene = Scene::Transactions,
             "--voters" => arguments.options.scene = Scene::Voters,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
@@ -111,7 +113,7 @@ fn run_seeds(arguments: &Arguments) -> ExitCode {
         }
     }
     print(&format!(
-        "{runs} seeds, {steps} steps, {acked} records acknowledged, {committed} of them commits, 0 violations"
+        "{runs} seeds, {steps} steps, {acked} records and {committed} commits acknowledged, 0 violations"
     ));
     ExitCode::SUCCESS
 }
@@ -140,7 +142,9 @@ fn hunt_all(arguments: &Arguments) -> ExitCode {
     let first = arguments.seed.unwrap_or(1);
     let runs = arguments.runs.unwrap_or(DEFAULT_RUNS);
     let mut survivors = 0;
-    for mutant in Mutant::all() {
+    let scene = arguments.options.scene;
+    let is_wanted = |mutant: &Mutant| scene == Scene::default() || mutant.scene() == scene;
+    for mutant in Mutant::all().into_iter().filter(is_wanted) {
         let options = |seed| Options {
             seed,
             mutant: Some(mutant),

@@ -10,6 +10,7 @@ use rpc::{
 use types::{BrokerEpoch, NodeId, Offset};
 
 use crate::log::Record;
+use crate::transaction::call::{Call, Reply};
 
 /// Names a partition of one creation of a topic.
 pub type Key = replication::PartitionKey;
@@ -67,6 +68,10 @@ pub enum Message {
         /// Whether a follower may answer.
         from_follower: bool,
     },
+    /// Client or broker to broker, about transactions, with the caller's number of the call.
+    Call(u64, Box<Call>),
+    /// The answer.
+    Reply(u64, Box<Reply>),
     /// Client to broker.
     AskGroup(Question),
     /// Broker to client.

@@ -59,11 +59,25 @@ pub enum Glue {
     MarkerUsedByFailedStart,
     /// A start on a full disk takes its directory offline.
     FullDiskEndsStart,
+    /// A leader opens a transaction of the first protocol without asking its coordinator.
+    NoVerification,
+    /// Compaction goes on to the high watermark, beyond the last stable offset.
+    CompactionAboveStable,
+    /// A log that is read again knows no transaction that began before its last segment.
+    SnapshotForgetsTransactions,
+    /// No mistake, but a limit of the first protocol: a late `EndTxn` reaches the coordinator during the next transaction.
+    LateEndOfFirstProtocol,
+    /// Another one: a late `TxnOffsetCommit` reaches the group during the next transaction.
+    LateOffsetsOfFirstProtocol,
+    /// Another one: a late copy of a record reaches a leader that has forgotten its producer.
+    LateRecordOfFirstProtocol,
+    /// A limit of both protocols: a transaction writes to a topic while a broker still knows a deleted one of that name.
+    TopicNameTakenOver,
 }
 
 impl Glue {
     /// All of them.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 32] = [
         Self::AckBeforeWrite,
         Self::EpochsNotTruncated,
         Self::ProducersNotRolledBack,
@@ -89,6 +103,24 @@ impl Glue {
         Self::FailedSyncForgotten,
         Self::MarkerUsedByFailedStart,
         Self::FullDiskEndsStart,
+        Self::NoVerification,
+        Self::CompactionAboveStable,
+        Self::SnapshotForgetsTransactions,
+        Self::LateEndOfFirstProtocol,
+        Self::LateOffsetsOfFirstProtocol,
+        Self::LateRecordOfFirstProtocol,
+        Self::TopicNameTakenOver,
+    ];
+
+    /// Those that only transactions suffer from.
+    const OF_TRANSACTIONS: [Self; 7] = [
+        Self::NoVerification,
+        Self::CompactionAboveStable,
+        Self::SnapshotForgetsTransactions,
+        Self::LateEndOfFirstProtocol,
+        Self::LateOffsetsOfFirstProtocol,
+        Self::LateRecordOfFirstProtocol,
+        Self::TopicNameTakenOver,
     ];
 
     /// Those that only groups suffer from.
@@ -117,6 +149,8 @@ impl Mutant {
         match self {
             Self::Product(name) if name.starts_with("coordinator::") => Scene::Groups,
             Self::Product(name) if name.starts_with("quorum::") => Scene::Voters,
+            Self::Product(name) if name.starts_with("transactions::") => Scene::Transactions,
+            Self::Glue(mutant) if Glue::OF_TRANSACTIONS.contains(&mutant) => Scene::Transactions,
             Self::Glue(mutant) if Glue::OF_GROUPS.contains(&mutant) => Scene::Groups,
             Self::Product(_) | Self::Glue(_) => Scene::Topics,
         }

@@ -32,7 +32,7 @@ pub struct Outcome {
     pub violation: Option<Violation>,
     /// How many events happened.
     pub step_count: u64,
-    /// How many commits of groups were acknowledged.
+    /// How many commits of groups and of transactions were acknowledged.
     pub committed_count: u64,
     /// How many records were acknowledged to producers that asked for all.
     pub acked_count: u64,
@@ -64,7 +64,7 @@ pub fn run(options: &Options) -> Outcome {
     Outcome {
         violation: world.truth.violation.take(),
         step_count: world.trace.step_count,
-        committed_count: world.truth.register.acked_count(),
+        committed_count: world.truth.register.acked_count() + world.truth.ledger.committed_count(),
         acked_count: world.truth.acked_count(),
         ended_at: world.now,
         trace: world.trace.into_lines(),
@@ -103,6 +103,7 @@ impl Options {
     fn plan(&self) -> Plan {
         match self.scene {
             Scene::Groups => Plan::with_groups(self.seed),
+            Scene::Transactions => Plan::with_transactions(self.seed),
             Scene::Topics | Scene::Voters => Plan::of(self.seed),
         }
     }
@@ -142,6 +143,7 @@ impl fmt::Display for Options {
         match self.scene {
             Scene::Topics => {}
             Scene::Groups => write!(f, " --groups")?,
+            Scene::Transactions => write!(f, " --transactions")?,
             Scene::Voters => write!(f, " --voters")?,
         }
         if !self.without.is_empty() {

@@ -8,6 +8,8 @@ pub enum Scene {
     Topics,
     /// Consumer groups as well.
     Groups,
+    /// Transactions as well.
+    Transactions,
     /// The voters of the real metadata quorum.
     Voters,
 }

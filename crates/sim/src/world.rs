@@ -22,6 +22,7 @@ use crate::quorum::Controller;
 use crate::quorum::seat::Seat;
 use crate::quorum::store::Store;
 use crate::trace::Trace;
+use crate::transaction::Transactions;
 
 /// Writes a line of the trace, if it is kept; the arguments are not looked at otherwise.
 #[macro_export]
@@ -73,6 +74,8 @@ pub struct World {
     pub clients: Clients,
     /// Consumer groups.
     pub groups: Groups,
+    /// Transactions.
+    pub transactions: Transactions,
     /// What happened in truth.
     pub truth: Truth,
     /// The controllers' settings.
@@ -104,6 +107,7 @@ impl World {
             controllers: BTreeMap::new(),
             clients: Clients::default(),
             groups: Groups::default(),
+            transactions: Transactions::default(),
             truth: Truth::default(),
             settings: settings(),
             reboots: BTreeSet::new(),
@@ -137,6 +141,7 @@ impl World {
         self.queue.push(ms(1000), Event::Check);
         self.start_clients();
         self.start_members();
+        self.start_transactions();
     }
 
     /// Runs to the end, or to the first broken promise.
@@ -196,6 +201,12 @@ impl World {
             Timer::Back => self.on_back(node),
             Timer::Load(key, epoch, end) => self.on_load(node, key, epoch, end),
             Timer::Groups(key) => self.on_groups_timer(node, key),
+            Timer::LoadTransactions(key, epoch, end) => {
+                self.on_transactions_read(node, key, epoch, end);
+            }
+            Timer::Transactions(key) => self.on_transactions_timer(node, key),
+            Timer::Unanswered(number) => self.on_broker_reply(node, number, None),
+            Timer::Clean => self.on_clean(node),
             Timer::Tick => self.on_tick(node),
             Timer::SessionBroken(broker, epoch) => self.on_session_broken(node, broker, epoch),
             Timer::Dial(broker, epoch, until) => self.on_dial_timer(node, broker, epoch, until),
@@ -299,13 +310,7 @@ impl World {
     /// A partition's name in the trace.
     #[must_use]
     pub fn name(&self, key: Key) -> String {
-        let [first, second, ..] = *key.0.0.as_bytes();
-        let topic = self.truth.newest.topic_by_id(key.0);
-        format!(
-            "{}({first:02x}{second:02x})-{}",
-            topic.map_or("?", |topic| topic.name()),
-            key.1
-        )
+        self.truth.name(key)
     }
 
     fn on_check(&mut self) {

@@ -1,4 +1,4 @@
-//! Groups: the sound code survives, within what CI can spend; `sim --groups --runs …` spends more.
+//! Groups and transactions: the sound code survives, within what CI can spend; `sim --groups --runs …` spends more.
 
 mod common;
 
@@ -7,24 +7,35 @@ use sim::scene::Scene;
 
 /// Seeds of the sound code.
 const SEEDS: u64 = 100;
+/// And with transactions, which take longer.
+const TRANSACTIONS_SEEDS: u64 = 40;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
     assert_repeats(3, Scene::Groups);
+    assert_repeats(3, Scene::Transactions);
 }
 
 #[test]
 fn sound_coordinators_break_no_promise() {
+    assert_sound(Scene::Groups, SEEDS);
+}
+
+#[test]
+fn sound_transactions_break_no_promise() {
+    assert_sound(Scene::Transactions, TRANSACTIONS_SEEDS);
+}
+
+fn assert_sound(scene: Scene, seeds: u64) {
     let (one, other) = on_two_threads(|half| {
         let mut committed = 0;
-        for seed in (1..=SEEDS).filter(|seed| seed % 2 == half) {
-            let (options, outcome) = outcome(seed, Scene::Groups);
+        for seed in (1..=seeds).filter(|seed| seed % 2 == half) {
+            let (options, outcome) = outcome(seed, scene);
             assert_eq!(outcome.violation, None, "{options}");
             committed += outcome.committed_count;
         }
         committed
     });
     let committed = one + other;
-    println!("{SEEDS} seeds, {committed} commits acknowledged");
-    assert!(committed > SEEDS * 50, "the runs do something: {committed}");
+    assert!(committed > seeds * 50, "the runs do something: {committed}");
 }

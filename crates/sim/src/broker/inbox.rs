@@ -1,10 +1,10 @@
 //! What arrives at a broker outside replication streams.
 
-use types::NodeId;
+use types::{NodeId, Offset};
 
 use super::{Broker, Replica, Request};
 use crate::event::Envelope;
-use crate::log::Log;
+use crate::log::{Log, Record};
 use crate::message::{Answer, Key, Message};
 use crate::world::World;
 
@@ -19,6 +19,20 @@ impl World {
         let replica = self.brokers.get_mut(&node)?.replicas.get_mut(&key)?;
         let log = self.machines.get_mut(&node)?.logs.get_mut(&replica.place)?;
         Some((replica, log))
+    }
+
+    /// The high watermark of a replica; 0 if the broker has none.
+    pub fn high_watermark(&mut self, node: NodeId, key: Key) -> Offset {
+        let replica = self.replica(node, key);
+        replica.map_or(0, |(replica, _)| replica.state.high_watermark())
+    }
+
+    /// The records of a replica below `end`.
+    pub fn records_below(&mut self, node: NodeId, key: Key, end: Offset) -> Vec<Record> {
+        let Some((_, log)) = self.replica(node, key) else {
+            return Vec::new();
+        };
+        log.read(log.start(), usize::try_from(end - log.start()).unwrap_or(0))
     }
 
     /// Something arrived outside streams.
@@ -59,9 +73,9 @@ impl World {
                 self.on_fetch(to, from, key, offset, from_follower);
             }
             Message::AskGroup(question) => self.on_ask_group(to, from, question),
-            _ => {
-                let _ = from_process;
-            }
+            Message::Call(number, call) => self.on_call(to, (from, from_process), number, *call),
+            Message::Reply(number, reply) => self.on_broker_reply(to, number, Some(*reply)),
+            _ => {}
         }
     }
 

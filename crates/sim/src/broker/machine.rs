@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use metadata::v1::Restart;
 use types::{BrokerEpoch, DirectoryId, PartitionIndex, Uuid};
 
-use crate::group::OFFSETS;
 use crate::log::Log;
 use crate::mutant::{self, Glue};
+use crate::transaction::is_internal;
 
 /// A folder: topic by name, partition.
 pub type Place = (u8, PartitionIndex);
@@ -172,10 +172,16 @@ impl Machine {
         self.fits(self.capacity.unwrap_or(0) / ROOM_SHARE + 1)
     }
 
-    /// Without the groups' log, which is compacted and takes no room to speak of.
+    /// Without the coordinators' logs, which are compacted and take no room to speak of.
     fn record_count(&self) -> usize {
-        let logs = self.logs.iter().filter(|(place, _)| place.0 != OFFSETS);
+        let logs = self.logs.iter().filter(|(place, _)| !is_internal(place.0));
         logs.map(|(_, log)| log.len()).sum()
+    }
+
+    /// Its logs, and those that a rollback would bring back.
+    pub fn logs_and_backups(&self) -> impl Iterator<Item = (&Place, &Log)> {
+        let backups = self.backup.iter().flat_map(|backup| &backup.logs);
+        self.logs.iter().chain(backups)
     }
 
     /// The process died.

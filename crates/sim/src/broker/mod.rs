@@ -42,6 +42,7 @@ use crate::group::Host;
 use crate::log::Record;
 use crate::message::Key;
 use crate::net::ConnId;
+use crate::transaction;
 
 /// A broker's process: all of it dies with it.
 #[derive(Debug)]
@@ -82,6 +83,8 @@ pub struct Broker {
     pub stops_since: Option<Duration>,
     /// The groups that it coordinates.
     pub groups: Host,
+    /// What it does for transactions.
+    pub transactions: transaction::Host,
     next_number: u64,
 }
 
@@ -137,6 +140,7 @@ impl Broker {
             unled: BTreeSet::new(),
             stops_since: None,
             groups: Host::default(),
+            transactions: transaction::Host::default(),
             next_number: 0,
         }
     }

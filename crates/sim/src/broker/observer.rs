@@ -171,6 +171,7 @@ impl World {
         }
         self.apply_min_isr(id, &image);
         self.show_topics_to_groups(id, &delta);
+        self.show_topics_to_transactions(id, &delta);
         self.drop_strays(id, &image);
         self.retry_parked(id);
         if !delta.brokers.is_empty() {
@@ -193,6 +194,7 @@ impl World {
             };
             let followers = followers(&replica);
             self.resign_groups(id, key);
+            self.resign_transactions(id, key);
             self.refuse_waiters(id, replica.waiters);
             self.touch_all(id, key, followers);
             if let Some(machine) = self.machines.get_mut(&id)
@@ -275,6 +277,7 @@ impl World {
         let replica = self.replica(id, key);
         let waiters = replica.map(|(replica, _)| std::mem::take(&mut replica.waiters));
         self.resign_groups(id, key);
+        self.resign_transactions(id, key);
         self.refuse_waiters(id, waiters.unwrap_or_default());
     }
 
@@ -344,6 +347,7 @@ impl World {
         self.check_new_leader(id, key, epoch);
         if !leads_on {
             self.host_groups(id, key, epoch);
+            self.host_transactions(id, key, epoch);
         }
         self.on_moved(id, key, Some(moved), Marks::new());
     }

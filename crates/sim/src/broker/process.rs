@@ -17,6 +17,7 @@ use crate::group::Host;
 use crate::message::{Ask, Message};
 use crate::mutant::{self, Glue};
 use crate::say;
+use crate::transaction;
 use crate::world::World;
 
 /// Between two heartbeats.
@@ -73,6 +74,7 @@ impl World {
         self.set_timer(id, ms(1), Timer::Tail);
         self.set_timer(id, ms(50), Timer::Isr);
         self.set_timer(id, ms(500), Timer::Housekeeping);
+        self.clean_later(id);
     }
 
     /// An id that no broker has.
@@ -182,6 +184,7 @@ impl World {
             broker.stops_since = Some(now);
             say!(self, id, "asks to stop");
             self.resign_all_groups(id);
+            self.resign_all_transactions(id);
         }
     }
 
@@ -232,6 +235,7 @@ impl World {
         broker.to_followers.clear();
         broker.from_leaders.clear();
         broker.groups = Host::default();
+        broker.transactions = transaction::Host::default();
         self.truth.unheard.extend(unheard);
     }
 

@@ -8,9 +8,9 @@ use std::time::Duration;
 use types::{NodeId, Offset, TimestampMs};
 
 use crate::event::{Event, Heal};
-use crate::group::OFFSETS;
 use crate::message::Key;
 use crate::say;
+use crate::transaction::is_internal;
 use crate::world::World;
 
 /// What clocks show when the world begins.
@@ -46,14 +46,14 @@ impl World {
         say!(self, node, "has the right time again");
     }
 
-    /// Deletes what is older than `retention.ms`, in all logs but that of the groups.
+    /// Deletes what is older than `retention.ms`, in all logs but those of the coordinators.
     pub fn apply_retention(&mut self, id: NodeId) {
         let Some(retention_ms) = self.plan.retention_ms else {
             return;
         };
         let now_ms = self.wall_ms(id);
         let replicas = self.broker(id).replicas.iter();
-        let keys = replicas.filter(|(_, replica)| replica.place.0 != OFFSETS);
+        let keys = replicas.filter(|(_, replica)| !is_internal(replica.place.0));
         let keys: Vec<Key> = keys.map(|(key, _)| *key).collect();
         for key in keys {
             let Some((replica, log)) = self.replica(id, key) else {

@@ -111,6 +111,7 @@ impl World {
             self.produced(id, waiter.request, Ok(waiter.offset));
         }
         self.settle_groups(id, key);
+        self.settle_transactions(id, key, high_watermark);
     }
 
     /// Clients that wait are told that the outcome is unknown.
@@ -151,7 +152,9 @@ impl World {
     }
 }
 
-fn readable_end(replica: &Replica, log_end: Offset, from_follower: bool) -> Option<Offset> {
+/// Exclusive end of what the replica shows to consumers, if it serves them.
+#[must_use]
+pub fn readable_end(replica: &Replica, log_end: Offset, from_follower: bool) -> Option<Offset> {
     let high_watermark = replica.state.high_watermark();
     match replica.state.role() {
         Role::Leader(_) => Some(high_watermark),

@@ -8,11 +8,12 @@ use super::{Consumer, LAST_RECORD, Outstanding, Producer, client_of, node_of};
 use crate::broker::former::is_former;
 use crate::draw::ms;
 use crate::event::{Envelope, Event};
-use crate::group::{FIRST_MEMBER, OFFSETS};
+use crate::group::FIRST_MEMBER;
 use crate::log::Record;
 use crate::message::{Key, Message, ProduceError};
-use crate::plan::{FAULTS_END, topic_name};
+use crate::plan::{FAULTS_END, topic_number};
 use crate::say;
+use crate::transaction::{FIRST_READER, is_internal};
 use crate::world::World;
 
 /// Producers are clients 0 and up, consumers these and up.
@@ -46,6 +47,9 @@ impl World {
 
     /// A client acts, and again a little later.
     pub fn on_client(&mut self, number: u32) {
+        if number >= FIRST_READER {
+            return self.on_transactional_client(number);
+        }
         if number >= FIRST_MEMBER {
             return self.on_member(number);
         }
@@ -82,12 +86,9 @@ impl World {
             clients.next_attempt += 1;
             clients.next_value += 1;
             let record = Record {
-                epoch: LeaderEpoch::NONE,
-                value: clients.next_value,
                 producer: producer.id,
                 sequence: producer.sequence,
-                timestamp,
-                is_torn: false,
+                ..Record::plain(clients.next_value, timestamp)
             };
             let attempt = clients.next_attempt;
             producer.outstanding = Some(Outstanding {
@@ -130,7 +131,7 @@ impl World {
                 .topics()
                 .flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id(), index)))
                 .filter(|key| self.truth.newest.partition(key.0, key.1).is_some())
-                .filter(|key| !self.is_groups_log(*key))
+                .filter(|key| !self.is_internal(*key))
                 .collect();
             let key = self.draw.maybe_of(&keys).copied();
             self.clients.next_producer += 1;
@@ -152,9 +153,9 @@ impl World {
         Some((key, partition.leader?))
     }
 
-    fn is_groups_log(&self, key: Key) -> bool {
-        let log = self.truth.newest.topic(&topic_name(OFFSETS));
-        log.is_some_and(|log| log.id() == key.0)
+    fn is_internal(&self, key: Key) -> bool {
+        let topic = self.truth.newest.topic_by_id(key.0);
+        topic.is_some_and(|topic| is_internal(topic_number(topic.name())))
     }
 
     /// Brokers that clients can reach.
@@ -210,6 +211,9 @@ impl World {
     /// An answer arrived at a client.
     pub fn on_client_message(&mut self, envelope: Envelope) {
         let number = client_of(envelope.to);
+        if number >= FIRST_READER {
+            return self.on_client_reply(envelope);
+        }
         match envelope.message {
             Message::Produced {
                 attempt,

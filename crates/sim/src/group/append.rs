@@ -1,11 +1,12 @@
 //! What a shard decided becomes one batch of its partition, and part of what happened in truth.
 
-use bytes::Bytes;
 use coordinator::{ConsumerPart, Record};
-use types::{LeaderEpoch, NodeId, Offset};
+use storage::{Admission, Origin};
+use types::{ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch};
 
-use crate::log;
+use crate::log::{self, Batch, Part};
 use crate::message::Key;
+use crate::plan::FAULTS_END;
 use crate::say;
 use crate::world::World;
 
@@ -22,28 +23,8 @@ impl World {
         records: &[Record],
     ) -> Option<Offset> {
         let value = self.clients.fresh_value();
-        if self.plan.seed % 7 == 2 && value.is_multiple_of(FAILS_ONCE_IN) {
-            say!(self, id, "cannot write to {}", self.name(key));
-            return None;
-        }
-        let bytes: Vec<(Bytes, Option<Bytes>)> = records
-            .iter()
-            .map(|record| record.encode().expect("names here are short"))
-            .collect();
-        self.groups.batches.insert(value, bytes.into());
-        let (replica, _) = self.replica(id, key)?;
-        if replica.led_since() != Some(led_since) {
-            return None;
-        }
-        let record = log::Record {
-            epoch: led_since,
-            value,
-            producer: 0,
-            sequence: 0,
-            timestamp: self.true_ms(),
-            is_torn: false,
-        };
-        let offset = self.append_as_leader(id, key, record)?;
+        let offset =
+            self.append_entries(id, key, led_since, (value, encode(records)), Part::Plain)?;
         say!(self, id, "{} {offset}: {}", self.name(key), show(records));
         for record in records {
             self.note_appended(key, offset, value, record);
@@ -52,6 +33,55 @@ impl World {
             self.truth.owners.on_ended(group);
         }
         Some(offset + 1)
+    }
+
+    /// Appends offsets as one batch of a transaction, which has that number in the ledger. Returns where it ends.
+    pub(super) fn append_pending(
+        &mut self,
+        (id, key, led_since): (NodeId, Key, LeaderEpoch),
+        records: &[Record],
+        producer: ProducerIdAndEpoch,
+        (admission, transaction): (Admission, usize),
+    ) -> Result<Offset, ErrorCode> {
+        let (value, part) = (self.clients.fresh_value(), Part::Of(producer));
+        let record = log::Record {
+            part,
+            ..log::Record::plain(value, self.true_ms())
+        };
+        self.judge(id, key, &record, Origin::Groups(admission))?;
+        self.truth.ledger.on_position(value, transaction);
+        let offset = self.append_entries(id, key, led_since, (value, encode(records)), part);
+        let offset = offset.ok_or(ErrorCode::NotCoordinator)?;
+        let name = self.name(key);
+        say!(self, id, "{name} {offset}: {} {part:?}", show(records));
+        Ok(offset + 1)
+    }
+
+    /// Appends a record of that value, which stands for a batch of a coordinator. Returns its offset.
+    pub fn append_entries(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        led_since: LeaderEpoch,
+        (value, batch): (u64, Batch),
+        part: Part,
+    ) -> Option<Offset> {
+        // Transactions write so much that a coordinator would load all the time.
+        let has_healed = self.plan.transactions.is_some() && self.now > FAULTS_END;
+        if self.plan.seed % 7 == 2 && value.is_multiple_of(FAILS_ONCE_IN) && !has_healed {
+            say!(self, id, "cannot write to {}", self.name(key));
+            return None;
+        }
+        self.groups.batches.insert(value, batch);
+        let (replica, _) = self.replica(id, key)?;
+        if replica.led_since() != Some(led_since) {
+            return None;
+        }
+        let record = log::Record {
+            part,
+            ..log::Record::plain(value, self.true_ms())
+        };
+        self.append_as_leader(id, key, record)
     }
 
     /// What happens in truth when a record is appended.
@@ -74,6 +104,13 @@ impl World {
             | Record::ConsumerGroup { .. } => {}
         }
     }
+}
+
+fn encode(records: &[Record]) -> Batch {
+    let encoded = records.iter().map(Record::encode);
+    encoded
+        .map(|it| it.expect("names here are short"))
+        .collect()
 }
 
 /// The group that the batch ends. It goes on if a later record is about it, perhaps in the other protocol.

@@ -2,17 +2,21 @@
 //! out what that asks for.
 
 use coordinator::host::{self, HostedShard, Pauses, Refusal};
-use coordinator::{Answer, Caller, Context, Loader, Now, Places, Record};
+use coordinator::{Answer, Caller, Context, Entry, Loader, Now, Places, Record};
 use metadata::Delta;
-use types::{LeaderEpoch, NodeId, Offset};
+use protocol::records::Marker;
+use storage::Admission;
+use types::{ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch};
 
 use super::{Client, Hosted, OFFSETS};
 use crate::client::client_of;
 use crate::draw::ms;
 use crate::event::Timer;
+use crate::log::Part;
 use crate::message::{Key, Message, Question};
 use crate::mutant::{self, Glue};
 use crate::say;
+use crate::transaction::FIRST_READER;
 use crate::world::World;
 
 /// A tenth of the product's, like all times of groups here.
@@ -27,6 +31,8 @@ struct Broker<'w> {
     id: NodeId,
     key: Key,
     led_since: LeaderEpoch,
+    /// Why the offsets that are being committed may join a transaction, and its number in the ledger.
+    admitted: Option<(Admission, usize)>,
 }
 
 impl host::Host for Broker<'_> {
@@ -37,10 +43,7 @@ impl host::Host for Broker<'_> {
     }
 
     fn surely_leads(&mut self) -> bool {
-        let now = self.world.now;
-        let broker = self.world.broker(self.id);
-        let image_offset = broker.image.offset();
-        broker.groups.lease.holds(now, image_offset) || mutant::is(Glue::NoLease)
+        self.world.has_lease(self.id) || mutant::is(Glue::NoLease)
     }
 
     fn append(&mut self, records: &[Record], _now: Now) -> Option<Offset> {
@@ -50,12 +53,14 @@ impl host::Host for Broker<'_> {
 
     fn append_in_transaction(
         &mut self,
-        _records: &[Record],
-        _producer: types::ProducerIdAndEpoch,
+        records: &[Record],
+        producer: ProducerIdAndEpoch,
         _now: Now,
-    ) -> Result<Offset, types::ErrorCode> {
-        // No member of these groups has a transaction.
-        Err(types::ErrorCode::InvalidTxnState)
+    ) -> Result<Offset, ErrorCode> {
+        let admitted = self.admitted.ok_or(ErrorCode::InvalidTxnState)?;
+        let shard = (self.id, self.key, self.led_since);
+        self.world
+            .append_pending(shard, records, producer, admitted)
     }
 
     fn load(&mut self) {
@@ -68,8 +73,15 @@ impl host::Host for Broker<'_> {
             number,
             request,
         } = client;
-        self.world
-            .check_group_answer(self.id, self.key, &request, &answer);
+        match client_of(client) >= FIRST_READER {
+            true => self
+                .world
+                .truth
+                .on_position_shown(self.id, &request, &answer),
+            false => self
+                .world
+                .check_group_answer(self.id, self.key, &request, &answer),
+        }
         self.world.answer_group(self.id, client, number, answer);
     }
 
@@ -86,6 +98,23 @@ impl host::Host for Broker<'_> {
 }
 
 impl World {
+    /// What time it is for the coordinators of a broker.
+    #[must_use]
+    pub fn now_at(&self, id: NodeId) -> Now {
+        Now {
+            monotonic: self.now,
+            wall_ms: self.wall_ms(id),
+        }
+    }
+
+    /// Whether no other broker can lead this one's partitions without it knowing.
+    pub fn has_lease(&mut self, id: NodeId) -> bool {
+        let now = self.now;
+        let broker = self.broker(id);
+        let image_offset = broker.image.offset();
+        broker.groups.lease.holds(now, image_offset)
+    }
+
     /// Shows something to a shard, if it is here; then answers leave, and its next deadline is noted.
     fn visit(
         &mut self,
@@ -100,10 +129,7 @@ impl World {
         let image = self.broker(id).image.clone();
         let settings = self.plan.groups.as_ref().map(|it| it.settings.clone());
         let at = Context {
-            now: Now {
-                monotonic: self.now,
-                wall_ms: self.wall_ms(id),
-            },
+            now: self.now_at(id),
             image: &image,
             settings: &settings.unwrap_or_default(),
         };
@@ -112,10 +138,10 @@ impl World {
             id,
             key,
             led_since: hosted.led_since,
+            admitted: None,
         };
         act(&mut hosted.shard, &mut broker, &at);
-        let replica = broker.world.replica(id, key);
-        let high_watermark = replica.map_or(0, |(replica, _)| replica.state.high_watermark());
+        let high_watermark = broker.world.high_watermark(id, key);
         let due = hosted
             .shard
             .on_high_watermark(&mut broker, &at, high_watermark);
@@ -196,6 +222,7 @@ impl World {
             id,
             key,
             led_since: hosted.led_since,
+            admitted: None,
         });
     }
 
@@ -210,16 +237,20 @@ impl World {
             return;
         }
         let mut loader = Loader::new(Places::of(&broker.image), key.1);
-        let Some((_, log)) = self.replica(id, key) else {
-            return;
-        };
-        let records = (log.start()..end.min(log.end())).filter_map(|offset| log.get(offset));
-        let batches: Vec<u64> = records.map(|record| record.value).collect();
-        for batch in batches {
-            let records = self.groups.batches.get(&batch).into_iter();
-            for (key, value) in records.flat_map(|batch| batch.iter()) {
-                let replayed = loader.replay(key, value.as_ref());
-                replayed.expect("the real code wrote it");
+        for record in self.records_below(id, key, end) {
+            let entries = record.entries(&self.groups.batches);
+            let entries = entries.map(|(_, (key, value))| match record.part {
+                Part::Of(producer) => Entry::Pending(producer.id, key, value.as_ref()),
+                Part::Plain | Part::Marker(..) => Entry::Record(key, value.as_ref()),
+            });
+            let marker = match record.part {
+                Part::Marker(producer, end) if !record.cleaned.is_gone => {
+                    Some(Entry::Marker(producer.id, end.outcome))
+                }
+                _ => None,
+            };
+            for entry in entries.chain(marker) {
+                loader.read(entry).expect("the real code wrote it");
             }
         }
         let name = self.name(key);
@@ -250,13 +281,24 @@ impl World {
 
     /// A client asks a group.
     pub fn on_ask_group(&mut self, id: NodeId, client: NodeId, question: Question) {
-        let Question { number, key, .. } = question;
         let asker = self.groups.members.get(&client_of(client));
-        if asker.is_some_and(|member| number < member.newest_question) {
+        if asker.is_some_and(|member| question.number < member.newest_question) {
             // A client that does not wait any more closes its connection, and the request with it. Kafka's
             // protocols rely on that: a late first heartbeat would say that its member owns nothing.
             return;
         }
+        self.ask_shard(id, client, question, None);
+    }
+
+    /// A question reaches its shard. Offsets of a transaction come with their admission, and its number in the ledger.
+    pub fn ask_shard(
+        &mut self,
+        id: NodeId,
+        client: NodeId,
+        question: Question,
+        admitted: Option<(Admission, usize)>,
+    ) {
+        let Question { number, key, .. } = question;
         let caller = Caller {
             client_id: question.client_id.into(),
             client_host: "/client".into(),
@@ -271,6 +313,7 @@ impl World {
         let mut asked = Err(Refusal::NotHere);
         if self.broker(id).epoch.is_some() {
             self.visit(id, key, |shard, broker, at| {
+                broker.admitted = admitted;
                 asked = shard.ask(broker, at, &caller, &question.request, waiting);
             });
         }
@@ -279,8 +322,37 @@ impl World {
         }
     }
 
-    /// Whether an append to the groups' log would be taken.
-    fn may_write(&mut self, id: NodeId, key: Key, led_since: LeaderEpoch) -> Result<(), Refusal> {
+    /// A marker goes to the groups' log through its shard. Returns its offset.
+    ///
+    /// # Errors
+    /// The code for the transaction's coordinator.
+    pub fn mark_groups(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        marker: Marker,
+    ) -> Result<Offset, ErrorCode> {
+        let mut appended = Err(ErrorCode::NotLeaderOrFollower);
+        self.visit(id, key, |shard, broker, _| {
+            let marked = shard.on_marker(marker, || {
+                appended = broker.world.append_marker(id, key, marker);
+                appended.map(|offset| offset + 1)
+            });
+            appended = marked.and(appended);
+        });
+        appended
+    }
+
+    /// Whether an append to a coordinator's log would be taken.
+    ///
+    /// # Errors
+    /// Why not.
+    pub fn may_write(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        led_since: LeaderEpoch,
+    ) -> Result<(), Refusal> {
         // What is decided while there is room fits: a batch of the groups' log is small.
         let is_full = self.broker(id).is_full;
         let Some((replica, _)) = self.replica(id, key) else {

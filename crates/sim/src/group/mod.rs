@@ -22,10 +22,8 @@ pub mod offsets;
 pub mod plan;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use coordinator::Request;
 use coordinator::host::HostedShard;
 use metadata::MetadataImage;
@@ -34,6 +32,7 @@ use rpc::HeartbeatAnswer;
 use types::{LeaderEpoch, NodeId, Offset, PartitionIndex};
 
 use crate::draw::ms;
+use crate::log::Batch;
 use crate::message::Key;
 use crate::plan::topic_name;
 
@@ -45,9 +44,6 @@ pub const READ: u8 = 7;
 pub const READ_PARTITIONS: PartitionIndex = 4;
 /// Members are clients of these numbers.
 pub const FIRST_MEMBER: u32 = 700;
-
-/// One batch: keys and values.
-pub type Batch = Arc<[(Bytes, Option<Bytes>)]>;
 
 /// Everything about groups that is not on a broker.
 #[derive(Debug, Default)]

@@ -43,6 +43,7 @@ impl World {
             .or_else(|| self.unwell_replicas())
             .or_else(|| self.unwell_producers())
             .or_else(|| self.unwell_members())
+            .or_else(|| self.unwell_transactions())
     }
 
     fn unwell_replicas(&self) -> Option<String> {
@@ -91,6 +92,7 @@ impl World {
     /// Looks at everything once more.
     pub fn check_final(&mut self) {
         self.check_matching();
+        self.truth.check_whole();
         for (id, broker) in &self.brokers {
             for (key, replica) in &broker.replicas {
                 // A broker that is no replica any more may not have heard of it yet.

@@ -3,7 +3,7 @@
 use types::{LeaderEpoch, NodeId, Offset};
 
 use crate::broker::former::is_former;
-use crate::log::Log;
+use crate::log::{Log, Record};
 use crate::message::Key;
 use crate::world::World;
 
@@ -50,7 +50,8 @@ impl World {
 }
 
 fn differs(a: &Log, b: &Log, end: Offset) -> Option<Offset> {
-    (a.start().max(b.start())..end).find(|offset| a.get(*offset) != b.get(*offset))
+    let written = |log: &Log, offset| log.get(offset).map(Record::as_written);
+    (a.start().max(b.start())..end).find(|offset| written(a, *offset) != written(b, *offset))
 }
 
 /// Epochs grow along a log.

@@ -12,6 +12,10 @@
 //! | [`metadata_log`] | M1–M3, M7: committed entries stay, images at one offset are equal, broker epochs grow, one Raft leader per term | at each commit and image |
 //! | [`register`] | G1, G2: an acknowledged commit stays, and no older one is shown after it; nothing is shown that was not committed | at each answer of a coordinator, at each acknowledgement |
 //! | [`owners`] | G3: one owner per partition and generation; who lost a partition commits nothing more | at each assignment and commit |
+//! | [`outcomes`] | T1, T3–T5, T7: a transaction has one outcome, which its producer asked for while it was not fenced, and was told; a marker ends one transaction; a chain commits each input once | at each committed marker and acknowledgement, at the end |
+//! | [`decided`] | T1, T3: a marker leaves only when its outcome is committed in the coordinator's log | when markers are sent |
+//! | [`visible`] | T1, T2: `read_committed` and `OffsetFetch` show what is committed and nothing else; compaction keeps it | at each read and compaction |
+//! | [`hanging`] | T6: every transaction ends, and the last stable offset reaches the high watermark | at the end |
 //! | [`retention`] | no committed record is deleted because it is old before it is | when a broker deletes old segments |
 //! | [`liveness`] | everything is well a while after the faults ended | at the end |
 //!
@@ -20,15 +24,20 @@
 
 pub mod acked;
 pub mod candidates;
+pub mod decided;
+pub mod hanging;
 pub mod leaders;
+pub mod ledger;
 pub mod liveness;
 pub mod matching;
 pub mod metadata_log;
 pub mod order;
+pub mod outcomes;
 pub mod owners;
 pub mod reads;
 pub mod register;
 pub mod retention;
+pub mod visible;
 pub mod watermark;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,6 +87,8 @@ pub struct Truth {
     pub register: Register,
     /// What members own.
     pub owners: Owners,
+    /// What became of transactions.
+    pub ledger: ledger::Ledger,
     /// Brokers that lost something, and the epoch that they have not replaced since.
     lost: BTreeMap<NodeId, BrokerEpoch>,
 }
@@ -153,6 +164,7 @@ impl Default for Truth {
             partitions: BTreeMap::new(),
             register: Register::default(),
             owners: Owners::default(),
+            ledger: ledger::Ledger::default(),
             lost: BTreeMap::new(),
         }
     }
@@ -162,6 +174,18 @@ impl Truth {
     /// Notes a broken promise; the first one counts.
     pub fn violated(&mut self, invariant: &'static str, text: String) {
         self.violation.get_or_insert(Violation { invariant, text });
+    }
+
+    /// A partition's name in the trace.
+    #[must_use]
+    pub fn name(&self, key: Key) -> String {
+        let [first, second, ..] = *key.0.0.as_bytes();
+        let topic = self.newest.topic_by_id(key.0);
+        format!(
+            "{}({first:02x}{second:02x})-{}",
+            topic.map_or("?", |topic| topic.name()),
+            key.1
+        )
     }
 
     /// Whether that replica may have lost something since it was in sync.

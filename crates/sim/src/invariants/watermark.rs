@@ -3,6 +3,7 @@
 use types::{NodeId, Offset};
 
 use super::Truth;
+use crate::log::Record;
 use crate::message::Key;
 use crate::world::World;
 
@@ -22,11 +23,12 @@ impl World {
     /// A leader's high watermark moved: replicas that are in its ISR and follow it now must have all below.
     pub fn check_moved(&mut self, id: NodeId, key: Key, high_watermark: Offset) {
         self.truth.on_exposed(key, high_watermark);
+        self.follow_transactions(id, key, high_watermark);
         let Some((replica, log)) = self.replica(id, key) else {
             return;
         };
         let (start, end) = (log.start(), log.end());
-        let last = log.get(high_watermark - 1).copied();
+        let last = log.get(high_watermark - 1).map(Record::as_written);
         let Some(leader) = replica.leader() else {
             return;
         };
@@ -46,7 +48,7 @@ impl World {
             if theirs.state.leader_epoch() != epoch || log.start() >= high_watermark {
                 continue;
             }
-            let found = log.get(high_watermark - 1).copied();
+            let found = log.get(high_watermark - 1).map(Record::as_written);
             if last.is_some() && found != last {
                 let text = format!(
                     "{id} commits below {high_watermark} in epoch {epoch}, where it has {last:?} and {member} of its isr {found:?}"

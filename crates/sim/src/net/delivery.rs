@@ -21,6 +21,18 @@ impl World {
         if is_late && !matches!(message, Message::Raft(_)) {
             delay += self.draw.duration(Duration::ZERO, ms(3000));
         }
+        self.send_at(self.now + delay, from, to, to_process, message);
+    }
+
+    /// Sends a message that arrives at that moment.
+    pub fn send_at(
+        &mut self,
+        at: Duration,
+        from: NodeId,
+        to: NodeId,
+        to_process: Option<u32>,
+        message: Message,
+    ) {
         let from_process = self.process_number(from);
         let envelope = Envelope {
             from,
@@ -29,10 +41,11 @@ impl World {
             to_process,
             message,
         };
-        self.queue.push(self.now + delay, Event::Message(envelope));
+        self.queue.push(at, Event::Message(envelope));
     }
 
-    fn latency(&mut self) -> Duration {
+    /// The usual delay of a message.
+    pub fn latency(&mut self) -> Duration {
         let max = self.plan.latency_max;
         self.draw.duration(Duration::from_micros(100), max)
     }

@@ -1,0 +1,164 @@
+//! What producers meant, what they were told, and what is committed in each partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use bytes::Bytes;
+use coordinator::transaction::Protocol;
+use protocol::records::Outcome;
+use types::{Offset, ProducerId, ProducerIdAndEpoch};
+
+use crate::log::Batch;
+use crate::message::Key;
+use crate::transaction::call::{Content, Write};
+
+/// What happened to transactions in truth.
+#[derive(Debug, Default)]
+pub struct Ledger {
+    /// By number.
+    pub(super) transactions: Vec<Transaction>,
+    /// By the value of a record: its transaction, and what it is there.
+    pub(super) writes: BTreeMap<u64, (usize, Written)>,
+    pub(super) partitions: BTreeMap<Key, History>,
+    /// The client that each answer to `InitProducerId` went to.
+    pub(super) holders: BTreeMap<ProducerIdAndEpoch, u32>,
+    pub(super) ids: BTreeMap<u8, Id>,
+    pub(super) committed_count: u64,
+}
+
+/// One write of a transaction. A position has no sequence, and may be in the log twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Written {
+    Record(u64),
+    Position,
+}
+
+/// A transaction as its producer means it.
+#[derive(Debug)]
+pub(super) struct Transaction {
+    pub(super) id: u8,
+    pub(super) producer: ProducerIdAndEpoch,
+    pub(super) protocol: Protocol,
+    /// What a chain has consumed for it.
+    pub(super) inputs: Option<Range<Offset>>,
+    /// What its `EndTxn` asks for, and whether a newer producer had its epoch by then.
+    pub(super) asked: Option<(Outcome, bool)>,
+    /// From the first marker or acknowledgement.
+    pub(super) outcome: Option<Outcome>,
+    pub(super) is_told: bool,
+    /// Its producer has begun another one.
+    pub(super) has_successor: bool,
+    pub(super) acked: BTreeSet<(Key, Written)>,
+    /// Its writes that a marker has decided.
+    pub(super) decided: BTreeSet<(Key, Written)>,
+}
+
+/// A transactional id.
+#[derive(Debug, Default)]
+pub(super) struct Id {
+    /// The newest answer to `InitProducerId`. Producer ids grow.
+    pub(super) newest: Option<ProducerIdAndEpoch>,
+    /// Exclusive end of the inputs of its committed transactions.
+    pub(super) position: Offset,
+    pub(super) has_committed_after_faults: bool,
+}
+
+/// What is committed in one partition.
+#[derive(Debug, Default)]
+pub(super) struct History {
+    /// Exclusive.
+    pub(super) end: Offset,
+    /// Offsets and values of records that wait for a marker.
+    pub(super) open: BTreeMap<ProducerId, Vec<(Offset, u64)>>,
+    /// Of the others, by offset.
+    pub(super) outcomes: BTreeMap<Offset, Outcome>,
+    /// For each key, the last offset that counts.
+    pub(super) newest: BTreeMap<Bytes, Offset>,
+}
+
+impl Ledger {
+    /// A producer begins a transaction. Returns its number.
+    pub fn on_begin(
+        &mut self,
+        id: u8,
+        producer: ProducerIdAndEpoch,
+        protocol: Protocol,
+        inputs: Option<Range<Offset>>,
+    ) -> usize {
+        let mut earlier = self.transactions.iter_mut();
+        if let Some(before) = earlier.rfind(|it| it.producer == producer) {
+            before.has_successor = true;
+        }
+        self.transactions.push(Transaction {
+            id,
+            producer,
+            protocol,
+            inputs,
+            asked: None,
+            outcome: None,
+            is_told: false,
+            has_successor: false,
+            acked: BTreeSet::new(),
+            decided: BTreeSet::new(),
+        });
+        self.transactions.len() - 1
+    }
+
+    /// The record of that value belongs to the transaction.
+    pub fn on_record(&mut self, value: u64, transaction: usize) {
+        self.writes
+            .insert(value, (transaction, Written::Record(value)));
+    }
+
+    /// The batch of that value has the transaction's position.
+    pub fn on_position(&mut self, value: u64, transaction: usize) {
+        self.writes.insert(value, (transaction, Written::Position));
+    }
+
+    /// A write was acknowledged to its producer.
+    pub fn on_acked(&mut self, write: &Write) {
+        let written = match write.content {
+            Content::Record(value, _) => Written::Record(value),
+            Content::Position(_) => Written::Position,
+        };
+        let acked = &mut self.transactions[write.transaction].acked;
+        acked.insert((write.key, written));
+    }
+
+    /// The producer sends its first `EndTxn`.
+    pub fn on_end_asked(&mut self, number: usize, outcome: Outcome) {
+        let transaction = &mut self.transactions[number];
+        let newest = self.ids.entry(transaction.id).or_default().newest;
+        transaction.asked = Some((outcome, newest > Some(transaction.producer)));
+    }
+
+    /// Whether the id has committed a transaction since the faults ended.
+    #[must_use]
+    pub fn has_committed_after_faults(&self, id: u8) -> bool {
+        let id = self.ids.get(&id);
+        id.is_some_and(|it| it.has_committed_after_faults)
+    }
+
+    /// How many commits were acknowledged.
+    #[must_use]
+    pub const fn committed_count(&self) -> u64 {
+        self.committed_count
+    }
+
+    /// The partitions that have seen transactions.
+    #[must_use]
+    pub fn keys(&self) -> Vec<Key> {
+        let partitions = self.partitions.iter();
+        let seen = partitions.filter(|(_, it)| !it.outcomes.is_empty() || !it.open.is_empty());
+        seen.map(|(key, _)| *key).collect()
+    }
+}
+
+impl History {
+    pub(super) fn count(&mut self, offset: Offset, batch: Option<&Batch>) {
+        for (key, _) in batch.into_iter().flat_map(|batch| batch.iter()) {
+            let newest = self.newest.entry(key.clone()).or_insert(offset);
+            *newest = offset.max(*newest);
+        }
+    }
+}

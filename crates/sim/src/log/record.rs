@@ -1,0 +1,133 @@
+//! A record of a simulated log, which stands for a batch.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::records::{BatchHeader, EndTxnMarker, MAGIC};
+use types::{LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
+
+/// One batch: keys and values.
+pub type Batch = Arc<[(Bytes, Option<Bytes>)]>;
+
+/// A batch of one record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Record {
+    /// The epoch of the leader that appended it.
+    pub epoch: LeaderEpoch,
+    /// What it says: unique among all that is ever sent.
+    pub value: u64,
+    /// The producer; 0 if it does not count its records.
+    pub producer: u32,
+    /// The producer's count.
+    pub sequence: i32,
+    /// When its producer says that it was made.
+    pub timestamp: TimestampMs,
+    /// Whether a power cut left only half of it on disk.
+    pub is_torn: bool,
+    /// What it is to transactions, whose producers are not counted in `producer`.
+    pub part: Part,
+    /// What compaction has done to it.
+    pub cleaned: Cleaned,
+}
+
+/// What a record is to transactions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// Nothing.
+    Plain,
+    /// It belongs to that producer's transaction.
+    Of(ProducerIdAndEpoch),
+    /// It ends that producer's transaction.
+    Marker(ProducerIdAndEpoch, EndTxnMarker),
+}
+
+/// What compaction has done to a record, which stands for a batch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Cleaned {
+    /// A bit for each of its first 64 entries that was removed.
+    pub(super) removed: u64,
+    /// Not even its header is left.
+    pub is_gone: bool,
+    /// When a marker may go.
+    pub(super) horizon_ms: Option<TimestampMs>,
+}
+
+impl Record {
+    /// One without a producer, which no leader has appended yet.
+    #[must_use]
+    pub fn plain(value: u64, timestamp: TimestampMs) -> Self {
+        Self {
+            epoch: LeaderEpoch::NONE,
+            value,
+            producer: 0,
+            sequence: 0,
+            timestamp,
+            is_torn: false,
+            part: Part::Plain,
+            cleaned: Cleaned::default(),
+        }
+    }
+
+    /// The header of its batch at that offset.
+    #[must_use]
+    pub fn header(&self, offset: Offset) -> BatchHeader {
+        let producer = match self.part {
+            Part::Plain => ProducerIdAndEpoch::NONE,
+            Part::Of(producer) | Part::Marker(producer, _) => producer,
+        };
+        let mut header = BatchHeader {
+            base_offset: offset,
+            batch_length: 0,
+            partition_leader_epoch: self.epoch,
+            magic: MAGIC,
+            crc: 0,
+            attributes: 0,
+            last_offset_delta: 0,
+            base_timestamp: self.timestamp,
+            max_timestamp: self.timestamp,
+            producer_id: producer.id,
+            producer_epoch: producer.epoch,
+            base_sequence: self.sequence,
+            record_count: 1,
+        };
+        header.set_transactional(self.part != Part::Plain);
+        header.set_control(matches!(self.part, Part::Marker(..)));
+        if let Some(horizon_ms) = self.cleaned.horizon_ms {
+            header.set_delete_horizon(horizon_ms);
+        }
+        header
+    }
+
+    /// The record as its leader appended it.
+    #[must_use]
+    pub fn as_written(&self) -> Self {
+        Self {
+            cleaned: Cleaned::default(),
+            ..*self
+        }
+    }
+
+    /// The keys and values that compaction has left of its batch, with their indexes.
+    pub fn entries<'a>(
+        &self,
+        batches: &'a BTreeMap<u64, Batch>,
+    ) -> impl Iterator<Item = (usize, &'a (Bytes, Option<Bytes>))> + use<'a> {
+        let cleaned = self.cleaned;
+        let batch = batches.get(&self.value).into_iter();
+        let entries = batch.flat_map(|batch| batch.iter().enumerate());
+        entries.filter(move |(index, _)| cleaned.has(*index))
+    }
+}
+
+impl Cleaned {
+    /// Whether the batch's entry of that index is still there.
+    #[must_use]
+    pub const fn has(self, index: usize) -> bool {
+        self.removed & bit(index) == 0
+    }
+}
+
+pub(super) const fn bit(index: usize) -> u64 {
+    if index < 64 { 1 << index } else { 0 }
+}

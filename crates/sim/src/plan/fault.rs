@@ -1,0 +1,195 @@
+//! What may happen to a cluster.
+
+use std::time::Duration;
+
+use types::NodeId;
+
+/// A fault or an administrator's request. Nodes are drawn here; what cannot happen then is skipped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// The process is killed; the machine stays up.
+    Kill {
+        /// Broker or controller.
+        node: NodeId,
+        /// How long it stays down.
+        down: Duration,
+    },
+    /// All brokers, or with `controllers` the whole cluster, are killed at once.
+    KillAll {
+        /// Whether controllers too.
+        controllers: bool,
+        /// How long the first stays down.
+        down: Duration,
+    },
+    /// The machine loses power.
+    PowerCut {
+        /// Broker or controller.
+        node: NodeId,
+        /// How long it stays down.
+        down: Duration,
+        /// How much of what was not synced survives, of 256.
+        survives: u8,
+        /// Whether half a record is left behind.
+        is_torn: bool,
+    },
+    /// The broker's disk is lost.
+    Wipe {
+        /// The broker.
+        node: NodeId,
+        /// How long it stays down.
+        down: Duration,
+    },
+    /// The disk of the cluster's first controller is lost. It is formatted to join the others.
+    LoseFirstController {
+        /// How long it stays down.
+        down: Duration,
+    },
+    /// The broker's disk is full.
+    FillDisk {
+        /// The broker.
+        node: NodeId,
+        /// For how long; `None` if only the broker makes room.
+        lasts: Option<Duration>,
+    },
+    /// The broker's clock is wrong for a while.
+    WrongClock {
+        /// The broker.
+        node: NodeId,
+        /// By how many milliseconds it is ahead; behind, if negative.
+        off_ms: i64,
+        /// For how long.
+        lasts: Duration,
+    },
+    /// The broker's disk is replaced by a copy of what it was after its last orderly stop.
+    Rollback {
+        /// The broker.
+        node: NodeId,
+        /// How long it stays down.
+        down: Duration,
+    },
+    /// All machines lose power at once.
+    Blackout {
+        /// How long they stay down.
+        down: Duration,
+        /// How much of what was not synced survives, of 256.
+        survives: u8,
+    },
+    /// An fsync fails, which ends the broker's process; the machine stays up.
+    FailSync {
+        /// The broker.
+        node: NodeId,
+        /// How long it stays down.
+        down: Duration,
+        /// How much of what was not synced survives, of 256.
+        survives: u8,
+    },
+    /// The machine cannot be reached, and another one is put in its place.
+    Replace {
+        /// The broker.
+        node: NodeId,
+        /// How long it cannot be reached.
+        lasts: Duration,
+    },
+    /// All brokers stop in an orderly way, their machines start anew, and the first start of each broker fails.
+    Reboot {
+        /// How long they stay down.
+        down: Duration,
+    },
+    /// The broker is asked to stop in an orderly way.
+    Shutdown {
+        /// The broker.
+        node: NodeId,
+        /// How long it stays down.
+        down: Duration,
+    },
+    /// The process is stopped and goes on later, believing that no time has passed.
+    Pause {
+        /// Broker or controller.
+        node: NodeId,
+        /// For how long.
+        pause: Duration,
+    },
+    /// Nothing passes from one node to the other.
+    Cut {
+        /// From here.
+        from: NodeId,
+        /// To there.
+        to: NodeId,
+        /// The other way as well.
+        both_ways: bool,
+        /// For how long.
+        lasts: Duration,
+    },
+    /// Nothing passes between a node and all others.
+    Isolate {
+        /// The node.
+        node: NodeId,
+        /// For how long.
+        lasts: Duration,
+    },
+    /// Replication streams between two brokers break.
+    BreakStreams {
+        /// One.
+        a: NodeId,
+        /// The other.
+        b: NodeId,
+    },
+    /// A heartbeat session breaks although the broker lives.
+    BreakSession {
+        /// The broker.
+        node: NodeId,
+    },
+    /// A topic is created.
+    Create {
+        /// Which name.
+        topic: u8,
+        /// Replication factor.
+        factor: u8,
+        /// `min.insync.replicas`.
+        min_isr: u8,
+    },
+    /// A topic is deleted.
+    Delete {
+        /// Which name.
+        topic: u8,
+    },
+    /// A partition's replicas move.
+    Reassign {
+        /// Which topic.
+        topic: u8,
+        /// Which partition.
+        index: i32,
+        /// Where to start in the list of brokers.
+        from: u8,
+        /// How many replicas.
+        count: u8,
+    },
+    /// A reassignment is cancelled.
+    Cancel {
+        /// Which topic.
+        topic: u8,
+    },
+    /// `min.insync.replicas` changes.
+    SetMinIsr {
+        /// Which topic.
+        topic: u8,
+        /// To what.
+        min_isr: u8,
+    },
+    /// `transaction.version` changes.
+    SetTransactionVersion {
+        /// To what.
+        level: i16,
+    },
+    /// Preferred leaders are elected.
+    Elect,
+    /// Records are deleted up to a share (of 256) of what is committed.
+    DeleteRecords {
+        /// Which topic.
+        topic: u8,
+        /// Which partition.
+        index: i32,
+        /// How much of it.
+        share: u8,
+    },
+}

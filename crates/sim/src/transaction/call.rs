@@ -1,0 +1,110 @@
+//! What clients and brokers ask of brokers about transactions.
+
+use coordinator::transaction::{Answer, Protocol, Request};
+use protocol::records::Marker;
+use storage::AbortedTransaction;
+use types::{ErrorCode, NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
+
+use crate::log::Record;
+use crate::message::Key;
+
+/// A request to a broker.
+#[derive(Clone, Debug)]
+pub enum Call {
+    /// To a coordinator of transactions.
+    Coordinate {
+        /// Its partition.
+        key: Key,
+        /// The transactional id.
+        id: u8,
+        /// What is asked.
+        request: Request,
+        /// The number of the transaction that an `EndTxn` is meant for, which no broker knows.
+        ends: Option<usize>,
+    },
+    /// `Produce` or `TxnOffsetCommit`.
+    Write(Write),
+    /// `WriteTxnMarkers`.
+    Markers(Marker, Vec<TopicPartition>),
+    /// `OffsetFetch` for a chain's group.
+    Position {
+        /// The group's partition.
+        key: Key,
+        /// The chain's transactional id.
+        id: u8,
+        /// Whether an offset is refused that an open transaction may replace.
+        require_stable: bool,
+    },
+    /// `Fetch` from that offset on, with `read_committed`.
+    Fetch(Key, Offset),
+}
+
+/// Something that a transaction writes to one partition.
+#[derive(Clone, Copy, Debug)]
+pub struct Write {
+    /// The partition.
+    pub key: Key,
+    /// The transactional id.
+    pub id: u8,
+    /// Who writes.
+    pub producer: ProducerIdAndEpoch,
+    /// By which rules.
+    pub protocol: Protocol,
+    /// The number of the transaction, which no broker knows.
+    pub transaction: usize,
+    /// What is written.
+    pub content: Content,
+}
+
+/// What is written.
+#[derive(Clone, Copy, Debug)]
+pub enum Content {
+    /// A record with that value and sequence.
+    Record(u64, i32),
+    /// How far a chain has consumed. Exclusive.
+    Position(Offset),
+}
+
+/// The answer to a [`Call`].
+#[derive(Clone, Debug)]
+pub enum Reply {
+    /// A coordinator's.
+    Coordinated(Answer),
+    /// A code for each partition.
+    Codes(Vec<ErrorCode>),
+    /// The committed offset, -1 if there is none.
+    Position(Offset),
+    /// Records from that offset on, and the aborted transactions among them.
+    Records(Key, Offset, Vec<Record>, Vec<AbortedTransaction>),
+}
+
+/// The process that waits for an answer.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Caller {
+    pub(super) node: NodeId,
+    pub(super) process: u32,
+    /// Its number of the call.
+    pub(super) number: u64,
+}
+
+/// What a group's answer says of the one partition that a chain consumes.
+pub(crate) fn of_group(answer: &coordinator::Answer) -> Reply {
+    let (code, offset) = match answer {
+        coordinator::Answer::OffsetCommit(answer) => {
+            let mut partitions = answer.topics.iter().flat_map(|it| &it.partitions);
+            (partitions.next().map_or(-1, |it| it.error_code), None)
+        }
+        coordinator::Answer::OffsetFetch(answer) => {
+            let mut partitions = answer.topics.iter().flat_map(|it| &it.partitions);
+            match partitions.next().filter(|_| answer.error_code == 0) {
+                Some(it) => (it.error_code, Some(it.committed_offset)),
+                None => (answer.error_code, None),
+            }
+        }
+        _ => (-1, None),
+    };
+    match (ErrorCode::from_wire(code), offset) {
+        (Some(ErrorCode::None), Some(offset)) => Reply::Position(offset),
+        (code, _) => Reply::Codes(vec![code.unwrap_or(ErrorCode::UnknownServerError)]),
+    }
+}

@@ -1,0 +1,129 @@
+//! How calls and their answers travel, and who gets them.
+
+use std::time::Duration;
+
+use types::{ErrorCode, NodeId};
+
+use super::FIRST_PRODUCER;
+use super::call::{Call, Caller, Reply, of_group};
+use crate::client::client_of;
+use crate::draw::ms;
+use crate::event::Envelope;
+use crate::message::{Key, Message};
+use crate::plan::FAULTS_END;
+use crate::world::World;
+
+impl World {
+    /// Sends a call. It may arrive long after its sender has given up on it.
+    pub(super) fn call(&mut self, from: NodeId, to: NodeId, number: u64, call: Call) {
+        let at = self.now + self.delay_of_call();
+        self.send_at(at, from, to, None, Message::Call(number, Box::new(call)));
+    }
+
+    /// Sends a call behind the earlier ones between these two brokers.
+    pub(super) fn call_in_order(&mut self, from: NodeId, to: NodeId, number: u64, call: Call) {
+        let delay = match from == to {
+            true => Duration::ZERO,
+            false => self.delay_of_call(),
+        };
+        let at = self.transactions.markers_arrive.entry((from, to));
+        let at = at.or_default();
+        *at = (self.now + delay).max(*at);
+        let (at, process) = (*at, Some(self.process_number(to)));
+        self.send_at(at, from, to, process, Message::Call(number, Box::new(call)));
+    }
+
+    fn delay_of_call(&mut self) -> Duration {
+        let late = self.plan.late + self.transaction_plan().late;
+        match self.now < FAULTS_END && self.draw.per_mille(late) {
+            true => self.draw.duration(ms(1), ms(2000)),
+            false => self.latency(),
+        }
+    }
+
+    pub(super) fn reply(&mut self, id: NodeId, to: Caller, reply: Reply) {
+        let message = Message::Reply(to.number, Box::new(reply));
+        self.send(id, to.node, Some(to.process), message);
+    }
+
+    pub(super) fn refuse(&mut self, id: NodeId, to: Caller, code: ErrorCode) {
+        self.reply(id, to, Reply::Codes(vec![code]));
+    }
+
+    /// A call arrives at a broker, from that node and process.
+    pub fn on_call(&mut self, id: NodeId, (node, process): (NodeId, u32), number: u64, call: Call) {
+        let caller = Caller {
+            node,
+            process,
+            number,
+        };
+        match call {
+            Call::Coordinate { ends, .. } if ends.is_some_and(|it| self.is_late_end(it)) => {}
+            Call::Coordinate {
+                key,
+                id: name,
+                request,
+                ..
+            } => self.on_coordinate(id, caller, (key, name), request),
+            Call::Write(write) => self.on_transactional_write(id, caller, write),
+            Call::Markers(marker, partitions) => self.on_markers(id, caller, marker, &partitions),
+            Call::Position {
+                key,
+                id: name,
+                require_stable,
+            } => self.on_position(id, caller, (key, name), require_stable),
+            Call::Fetch(key, offset) => self.on_committed_fetch(id, caller, key, offset),
+        }
+    }
+
+    /// A broker has the answer to its call of that number. `None`: it does not wait any longer.
+    pub fn on_broker_reply(&mut self, id: NodeId, number: u64, reply: Option<Reply>) {
+        let host = &mut self.broker(id).transactions;
+        if let Some(joining) = host.joining.remove(&number) {
+            self.on_joined(id, joining, reply);
+        } else if let Some((key, markers)) = host.sent.remove(&number) {
+            let codes = match reply {
+                Some(Reply::Codes(codes)) => codes,
+                _ => Vec::new(),
+            };
+            self.on_markers_written(id, key, &markers, &codes);
+        }
+    }
+
+    /// An answer arrives at a client of transactions.
+    pub fn on_client_reply(&mut self, envelope: Envelope) {
+        let client = client_of(envelope.to);
+        let (number, reply) = match envelope.message {
+            Message::Reply(number, reply) => (number, *reply),
+            Message::GroupAnswer { number, answer } => (number, of_group(&answer)),
+            _ => return,
+        };
+        match client >= FIRST_PRODUCER {
+            true => self.on_producer_reply(client, number, reply),
+            false => self.on_reader_reply(client, envelope.from, reply),
+        }
+    }
+
+    /// A client of transactions acts.
+    pub fn on_transactional_client(&mut self, client: u32) {
+        match client >= FIRST_PRODUCER {
+            true => self.on_producer(client),
+            false => self.on_reader(client),
+        }
+    }
+
+    /// All clients of transactions begin, in a run that has them.
+    pub fn start_transactions(&mut self) {
+        if self.plan.transactions.is_some() {
+            self.start_producers();
+            self.start_readers();
+        }
+    }
+
+    /// The leader of a partition, as some broker says.
+    pub(super) fn look_up_leader(&mut self, key: Key) -> Option<NodeId> {
+        let serving = self.serving_brokers();
+        let broker = *self.draw.maybe_of(&serving)?;
+        self.broker(broker).image.partition(key.0, key.1)?.leader
+    }
+}

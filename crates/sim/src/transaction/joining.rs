@@ -1,0 +1,130 @@
+//! A leader lets a write open a transaction in its log only if the coordinator has the partition in that transaction.
+//!
+//! ```text
+//!  write ─► open here already ───────────────────────────────────────────────────► append
+//!        └► note the log's end ─► coordinator: add (second protocol), or verify ─► append, unless a marker came
+//! ```
+
+use std::time::Duration;
+
+use coordinator::transaction::{Answer, Protocol, Request};
+use storage::{Admission, Standing};
+use types::{ErrorCode, NodeId, TopicPartition};
+
+use super::call::{Call, Caller, Content, Reply, Write};
+use super::state::Joining;
+use super::{TRANSACTIONS, key_in};
+use crate::draw::ms;
+use crate::event::Timer;
+use crate::mutant::{self, Glue};
+use crate::world::World;
+
+/// How long the coordinator's answer is waited for.
+const ANSWER_WAIT: Duration = ms(2000);
+
+impl World {
+    /// `Produce` or `TxnOffsetCommit` arrives.
+    pub(super) fn on_transactional_write(&mut self, id: NodeId, caller: Caller, write: Write) {
+        let led_since = self.led_since(id, write.key);
+        let (Some(led_since), Some((_, log))) = (led_since, self.replica(id, write.key)) else {
+            return self.refuse(id, caller, ErrorCode::NotLeaderOrFollower);
+        };
+        let joining = Joining {
+            caller,
+            write,
+            led_since,
+            asked_at: log.end(),
+        };
+        match log.transactions.producers.standing(write.producer) {
+            Standing::Open => self.admit(id, caller, write, Admission::Unasked),
+            Standing::Fenced => self.refuse(id, caller, ErrorCode::InvalidProducerEpoch),
+            _ if write.protocol == Protocol::First && mutant::is(Glue::NoVerification) => {
+                self.admit(id, caller, write, Admission::Unchecked);
+            }
+            Standing::Outside { coordinator_epoch } => {
+                if self
+                    .ask_coordinator(id, joining, coordinator_epoch)
+                    .is_none()
+                {
+                    self.on_joined(id, joining, None);
+                }
+            }
+        }
+    }
+
+    /// `None` if the broker knows no coordinator, or only one that is older than the producer's last marker.
+    fn ask_coordinator(&mut self, id: NodeId, joining: Joining, marker_epoch: i32) -> Option<()> {
+        let Write {
+            producer, protocol, ..
+        } = joining.write;
+        let broker = self.broker(id);
+        let key = key_in(&broker.image, TRANSACTIONS, joining.write.id)?;
+        let partition = broker.image.partition(key.0, key.1)?;
+        let is_stale = partition.leader_epoch.0 < marker_epoch;
+        let coordinator = partition.leader.filter(|_| !is_stale)?;
+        let (topic, index) = joining.write.key;
+        let topic = broker.image.topic_by_id(topic)?;
+        let partitions = vec![TopicPartition::new(&**topic.name(), index)];
+        let request = match protocol {
+            Protocol::First => Request::Verify {
+                producer,
+                partitions,
+            },
+            Protocol::Second => Request::Add {
+                producer,
+                partitions,
+                protocol,
+            },
+        };
+        let number = broker.number();
+        broker.transactions.joining.insert(number, joining);
+        let call = Call::Coordinate {
+            key,
+            id: joining.write.id,
+            request,
+            ends: None,
+        };
+        self.call(id, coordinator, number, call);
+        self.set_timer(id, ANSWER_WAIT, Timer::Unanswered(number));
+        Some(())
+    }
+
+    /// The coordinator has answered, or will not.
+    pub(super) fn on_joined(&mut self, id: NodeId, joining: Joining, reply: Option<Reply>) {
+        let Joining { caller, write, .. } = joining;
+        if self.led_since(id, write.key) != Some(joining.led_since) {
+            return self.refuse(id, caller, ErrorCode::NotLeaderOrFollower);
+        }
+        let answer = match reply {
+            Some(Reply::Coordinated(answer)) => answer,
+            _ => Answer::Refused(ErrorCode::CoordinatorNotAvailable),
+        };
+        let code = match answer {
+            Answer::Verified(belongs) if belongs != [true] => ErrorCode::InvalidTxnState,
+            Answer::Added | Answer::Verified(_) => {
+                let admission = Admission::Verified {
+                    asked_at: joining.asked_at,
+                    bumps_epoch: write.protocol == Protocol::Second,
+                };
+                return self.admit(id, caller, write, admission);
+            }
+            Answer::Refused(ErrorCode::ProducerFenced) => ErrorCode::InvalidProducerEpoch,
+            Answer::Refused(code @ ErrorCode::InvalidProducerIdMapping) => code,
+            _ => {
+                self.note_unverified(id, write);
+                ErrorCode::NotEnoughReplicas
+            }
+        };
+        self.refuse(id, caller, code);
+    }
+
+    fn note_unverified(&mut self, id: NodeId, write: Write) {
+        let now_ms = self.wall_ms(id);
+        if let Content::Record(_, sequence) = write.content
+            && let Some((_, log)) = self.replica(id, write.key)
+        {
+            let producers = &mut log.transactions.producers;
+            producers.on_unverified(write.producer, sequence, now_ms);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! What brokers and clients keep of transactions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use coordinator::transaction::{HostedShard, Markers, Protocol};
+use types::{ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch};
+
+use super::call::{Call, Caller, Write};
+use crate::message::Key;
+use crate::plan::IdPlan;
+
+/// Everything about transactions that is not on a broker.
+#[derive(Debug, Default)]
+pub struct Transactions {
+    /// By client number.
+    pub(super) producers: BTreeMap<u32, Producer>,
+    pub(super) readers: BTreeMap<u32, Reader>,
+    /// When the newest markers arrive that one broker has sent to another.
+    pub(super) markers_arrive: BTreeMap<(NodeId, NodeId), Duration>,
+    pub(super) last_producer_id: i64,
+}
+
+/// What a broker does for transactions. It dies with its process.
+#[derive(Debug, Default)]
+pub struct Host {
+    pub(super) hosted: BTreeMap<Key, Hosted>,
+    /// Markers without an answer, by the number of their call, each with its shard.
+    pub(super) sent: BTreeMap<u64, (Key, Markers)>,
+    /// Writes about which a coordinator was asked, by the number of that call.
+    pub(super) joining: BTreeMap<u64, Joining>,
+    pub(super) writing: Vec<Writing>,
+}
+
+/// A shard, for as long as the broker leads its partition.
+#[derive(Debug)]
+pub(super) struct Hosted {
+    /// The epoch in which the broker began to lead.
+    pub(super) led_since: LeaderEpoch,
+    pub(super) shard: HostedShard<Caller>,
+    /// When the shard wants to be looked at.
+    pub(super) due: Option<Duration>,
+}
+
+/// A write about which the coordinator was asked.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Joining {
+    pub(super) caller: Caller,
+    pub(super) write: Write,
+    pub(super) led_since: LeaderEpoch,
+    /// Where the log ended then.
+    pub(super) asked_at: Offset,
+}
+
+/// A call that waits for high watermarks.
+#[derive(Debug)]
+pub(super) struct Writing {
+    pub(super) caller: Caller,
+    /// For each of its partitions, where it was appended; or the code that it is answered with.
+    pub(super) parts: Vec<Result<(Key, Offset), ErrorCode>>,
+}
+
+/// One process of a transactional id.
+#[derive(Debug)]
+pub(super) struct Producer {
+    pub(super) id: u8,
+    pub(super) plan: IdPlan,
+    /// Chosen with its first call, by the cluster's level.
+    pub(super) protocol: Option<Protocol>,
+    pub(super) current: Option<ProducerIdAndEpoch>,
+    /// The next sequence for each partition, in this epoch.
+    pub(super) sequences: BTreeMap<Key, i32>,
+    /// A chain's next input, if it knows it.
+    pub(super) position: Option<Offset>,
+    pub(super) stage: Stage,
+    pub(super) pending: Vec<Pending>,
+    /// It does and hears nothing until then.
+    pub(super) hangs_until: Duration,
+    pub(super) is_replaced: bool,
+}
+
+/// Where a producer stands.
+#[derive(Debug)]
+pub(super) enum Stage {
+    /// It needs an epoch.
+    New,
+    Idle,
+    Open(Open),
+    Over,
+}
+
+/// A call without an answer.
+#[derive(Debug)]
+pub(super) struct Pending {
+    /// It goes to the leader of this partition.
+    pub(super) key: Key,
+    pub(super) call: Call,
+    /// The number of its newest copy.
+    pub(super) number: Option<u64>,
+    pub(super) again_at: Duration,
+}
+
+/// A transaction that its producer has not heard the end of.
+#[derive(Debug)]
+pub(super) struct Open {
+    /// In the ledger.
+    pub(super) number: usize,
+    /// Where it still has to write; a chain's position is last.
+    pub(super) todo: Vec<Key>,
+    /// The partitions that a producer of the first protocol has added.
+    pub(super) added: BTreeSet<Key>,
+    /// A chain's position after it.
+    pub(super) position: Option<Offset>,
+    /// A call was given up or refused, so that it cannot commit.
+    pub(super) has_failed: bool,
+    pub(super) is_ending: bool,
+}
+
+/// A consumer.
+#[derive(Debug, Default)]
+pub(super) struct Reader {
+    pub(super) key: Option<Key>,
+    pub(super) offset: Offset,
+}

@@ -1,0 +1,234 @@
+//! Records, offsets and markers of transactions are appended, and answered once they are committed.
+
+use coordinator::Request;
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use protocol::records::Marker;
+use storage::producers::Verdict;
+use storage::{Admission, AppendError, Origin};
+use types::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
+
+use super::call::{Caller, Content, Reply, Write};
+use super::id_name;
+use super::state::Writing;
+use crate::group::{OFFSETS, READ};
+use crate::log::{Part, Record};
+use crate::message::{Key, Question};
+use crate::plan::{topic_name, topic_number};
+use crate::say;
+use crate::world::World;
+
+impl World {
+    /// The epoch since which a registered broker leads the partition, if it does.
+    pub(super) fn led_since(&mut self, id: NodeId, key: Key) -> Option<LeaderEpoch> {
+        self.broker(id).epoch?;
+        self.replica(id, key)?.0.led_since()
+    }
+
+    /// The write goes to the log, whose rules have the last word.
+    pub(super) fn admit(&mut self, id: NodeId, caller: Caller, write: Write, admission: Admission) {
+        match write.content {
+            Content::Record(..) if self.is_forgotten_repeat(id, &write) => {}
+            Content::Record(value, sequence) => {
+                let record = Record {
+                    sequence,
+                    part: Part::Of(write.producer),
+                    ..Record::plain(value, self.true_ms())
+                };
+                let appended = self.append_record(id, write.key, record, admission);
+                let parts = vec![appended.map(|offset| (write.key, offset))];
+                self.await_commit(id, Writing { caller, parts });
+            }
+            Content::Position(_) if self.is_late_position(write.transaction) => {}
+            Content::Position(offset) => {
+                let request = commit(write, offset);
+                let question = question(caller, write.key, 5, request);
+                let admitted = Some((admission, write.transaction));
+                self.ask_shard(id, caller.node, question, admitted);
+            }
+        }
+    }
+
+    fn append_record(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        record: Record,
+        admission: Admission,
+    ) -> Result<Offset, ErrorCode> {
+        self.check_writable(id, key)?;
+        match self.judge(id, key, &record, Origin::Producer(admission))? {
+            Verdict::Duplicate(batch) => Ok(batch.last_offset),
+            Verdict::Append => self.append_part(id, key, record),
+        }
+    }
+
+    /// What the log's rules say of a record of a transaction.
+    ///
+    /// # Errors
+    /// The code for its producer.
+    pub fn judge(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        record: &Record,
+        origin: Origin,
+    ) -> Result<Verdict, ErrorCode> {
+        let replica = self.replica(id, key);
+        let (_, log) = replica.ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let header = record.header(log.end());
+        let verdict = log.transactions.producers.check(&header, origin);
+        verdict.map_err(|error| code_of(&error))
+    }
+
+    fn check_writable(&mut self, id: NodeId, key: Key) -> Result<(), ErrorCode> {
+        let has_room = self.fits(id, 1);
+        let replica = self.replica(id, key);
+        match replica.and_then(|(replica, _)| replica.leader()) {
+            None => Err(ErrorCode::NotLeaderOrFollower),
+            Some(leader) if leader.is_below_min_isr() => Err(ErrorCode::NotEnoughReplicas),
+            Some(_) if !has_room => {
+                self.on_failed_write(id);
+                Err(ErrorCode::KafkaStorageError)
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    fn append_part(&mut self, id: NodeId, key: Key, record: Record) -> Result<Offset, ErrorCode> {
+        let offset = self.append_as_leader(id, key, record);
+        let offset = offset.ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let Record { value, part, .. } = record;
+        say!(self, id, "{} {offset}: {value} {part:?}", self.name(key));
+        Ok(offset)
+    }
+
+    /// A coordinator wants a marker in these partitions.
+    pub(super) fn on_markers(
+        &mut self,
+        id: NodeId,
+        caller: Caller,
+        marker: Marker,
+        partitions: &[TopicPartition],
+    ) {
+        let parts = partitions
+            .iter()
+            .map(|it| self.write_marker(id, marker, it));
+        let parts = parts.collect();
+        self.await_commit(id, Writing { caller, parts });
+    }
+
+    fn write_marker(
+        &mut self,
+        id: NodeId,
+        marker: Marker,
+        partition: &TopicPartition,
+    ) -> Result<(Key, Offset), ErrorCode> {
+        let topic = self.broker(id).image.topic(&partition.topic);
+        let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let key = (topic.id(), partition.partition);
+        let offset = match topic_number(&partition.topic) {
+            OFFSETS => self.mark_groups(id, key, marker)?,
+            _ => self.append_marker(id, key, marker)?,
+        };
+        Ok((key, offset))
+    }
+
+    /// Appends a marker, if the log's rules let it in. Returns its offset.
+    ///
+    /// # Errors
+    /// The code for the coordinator.
+    pub fn append_marker(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        marker: Marker,
+    ) -> Result<Offset, ErrorCode> {
+        self.check_writable(id, key)?;
+        if let Some((_, log)) = self.replica(id, key) {
+            let checked = log.transactions.producers.check_marker(marker);
+            checked.map_err(|error| code_of(&error))?;
+        }
+        let record = Record {
+            sequence: -1,
+            part: Part::Marker(marker.producer, marker.end),
+            ..Record::plain(self.clients.fresh_value(), self.true_ms())
+        };
+        self.append_part(id, key, record)
+    }
+
+    fn await_commit(&mut self, id: NodeId, writing: Writing) {
+        let keys: Vec<Key> = writing.parts.iter().flatten().map(|it| it.0).collect();
+        self.broker(id).transactions.writing.push(writing);
+        for key in keys {
+            let high_watermark = self.high_watermark(id, key);
+            self.settle_writes(id, key, Some(high_watermark));
+        }
+        self.answer_writes(id);
+    }
+
+    /// The partition has that high watermark. `None`: it is not led here any more.
+    pub(super) fn settle_writes(&mut self, id: NodeId, key: Key, high_watermark: Option<Offset>) {
+        let writing = self.broker(id).transactions.writing.iter_mut();
+        for part in writing.flat_map(|it| &mut it.parts) {
+            match (*part, high_watermark) {
+                (Ok((of, _)), None) if of == key => *part = Err(ErrorCode::NotLeaderOrFollower),
+                (Ok((of, offset)), Some(end)) if of == key && offset < end => {
+                    *part = Err(ErrorCode::None);
+                }
+                _ => {}
+            }
+        }
+        self.answer_writes(id);
+    }
+
+    fn answer_writes(&mut self, id: NodeId) {
+        let writing = &mut self.broker(id).transactions.writing;
+        let done = writing.extract_if(.., |it| it.parts.iter().all(Result::is_err));
+        for Writing { caller, parts } in done.collect::<Vec<_>>() {
+            let codes = parts.into_iter().filter_map(Result::err).collect();
+            self.reply(id, caller, Reply::Codes(codes));
+        }
+    }
+}
+
+/// A chain's request to its group.
+pub(super) fn question(caller: Caller, key: Key, version: i16, request: Request) -> Question {
+    Question {
+        number: caller.number,
+        key,
+        client_id: "chain".to_owned(),
+        version,
+        request: Box::new(request),
+    }
+}
+
+/// A chain assigns itself its one partition, so its transactional id alone fences it.
+fn commit(write: Write, offset: Offset) -> Request {
+    let partition = OffsetCommitRequestPartition {
+        committed_offset: offset,
+        ..OffsetCommitRequestPartition::default()
+    };
+    let producer = write.producer;
+    let commit = OffsetCommitRequest {
+        group_id: id_name(write.id).into(),
+        generation_id_or_member_epoch: -1,
+        topics: vec![OffsetCommitRequestTopic {
+            name: topic_name(READ).into(),
+            partitions: vec![partition],
+            ..OffsetCommitRequestTopic::default()
+        }],
+        ..OffsetCommitRequest::default()
+    };
+    Request::TxnOffsetCommit { producer, commit }
+}
+
+const fn code_of(error: &AppendError) -> ErrorCode {
+    match error {
+        AppendError::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
+        AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+        AppendError::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
+        _ => ErrorCode::InvalidTxnState,
+    }
+}
