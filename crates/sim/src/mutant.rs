@@ -71,7 +71,7 @@ pub enum Glue {
     LateOffsetsOfFirstProtocol,
     /// Another one: a late copy of a record reaches a leader that has forgotten its producer.
     LateRecordOfFirstProtocol,
-    /// A limit of both protocols: a transaction writes to a topic while a broker still knows a deleted one of that name.
+    /// A leader names its topic to the coordinator by name, which may still know a deleted one of that name.
     TopicNameTakenOver,
 }
 

@@ -3,7 +3,7 @@
 use coordinator::transaction::{Answer, Protocol, Request};
 use protocol::records::Marker;
 use storage::AbortedTransaction;
-use types::{ErrorCode, NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
+use types::{ErrorCode, NodeId, Offset, ProducerIdAndEpoch, TopicId, TopicPartition};
 
 use crate::log::Record;
 use crate::message::Key;
@@ -21,6 +21,8 @@ pub enum Call {
         request: Request,
         /// The number of the transaction that an `EndTxn` is meant for, which no broker knows.
         ends: Option<usize>,
+        /// The topic of a leader that asks, which names it by id.
+        topic: Option<TopicId>,
     },
     /// `Produce` or `TxnOffsetCommit`.
     Write(Write),

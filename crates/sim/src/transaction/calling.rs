@@ -60,6 +60,11 @@ impl World {
         match call {
             Call::Coordinate { ends, .. } if ends.is_some_and(|it| self.is_late_end(it)) => {}
             Call::Coordinate {
+                topic: Some(topic), ..
+            } if self.broker(id).image.topic_by_id(topic).is_none() => {
+                self.refuse(id, caller, ErrorCode::UnknownTopicOrPartition);
+            }
+            Call::Coordinate {
                 key,
                 id: name,
                 request,

@@ -83,6 +83,7 @@ impl World {
             id: joining.write.id,
             request,
             ends: None,
+            topic: Some(joining.write.key.0).filter(|_| !mutant::is(Glue::TopicNameTakenOver)),
         };
         self.call(id, coordinator, number, call);
         self.set_timer(id, ANSWER_WAIT, Timer::Unanswered(number));
@@ -110,11 +111,9 @@ impl World {
             }
             Answer::Refused(ErrorCode::ProducerFenced) => ErrorCode::InvalidProducerEpoch,
             Answer::Refused(code @ ErrorCode::InvalidProducerIdMapping) => code,
-            _ => {
-                self.note_unverified(id, write);
-                ErrorCode::NotEnoughReplicas
-            }
+            _ => ErrorCode::NotEnoughReplicas,
         };
+        self.note_unverified(id, write);
         self.refuse(id, caller, code);
     }
 

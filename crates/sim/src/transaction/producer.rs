@@ -223,5 +223,6 @@ const fn coordinate(key: Key, id: u8, request: Request, ends: Option<usize>) -> 
         id,
         request,
         ends,
+        topic: None,
     }
 }

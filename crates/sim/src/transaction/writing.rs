@@ -155,7 +155,13 @@ impl World {
             part: Part::Marker(marker.producer, marker.end),
             ..Record::plain(self.clients.fresh_value(), self.true_ms())
         };
-        self.append_part(id, key, record)
+        let offset = self.append_part(id, key, record)?;
+        if let Some((_, log)) = self.replica(id, key).filter(|_| !marker.bumps_epoch) {
+            log.transactions
+                .producers
+                .on_marker_of_same_epoch(marker.producer.id);
+        }
+        Ok(offset)
     }
 
     fn await_commit(&mut self, id: NodeId, writing: Writing) {

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use coordinator::transaction::{Protocol, Request};
+use metadata::TopicImage;
 use protocol::records::Outcome;
-use types::{Offset, TopicId, TopicPartition};
+use types::{Offset, TopicPartition};
 
 use super::coordinate;
 use crate::client::node_of;
@@ -35,7 +36,7 @@ impl World {
         let topics = image
             .topics()
             .filter(|it| is_target(topic_number(it.name())));
-        let topics = topics.filter(|it| from.is_some() || self.is_known_everywhere(it.id()));
+        let topics = topics.filter(|it| from.is_some() || self.is_worth_writing(it));
         let keys = topics.flat_map(|it| it.partitions().map(|(index, _)| (it.id(), index)));
         let keys: Vec<Key> = keys.collect();
         let count = self.draw.between(1, 4);
@@ -65,12 +66,14 @@ impl World {
         Some(())
     }
 
-    /// Markers name their topic. A broker that still knows a former topic of that name would write them there, or take
-    /// the partition for deleted, so producers wait until none does.
-    fn is_known_everywhere(&self, topic: TopicId) -> bool {
+    /// Producers wait until all brokers know a new topic, which saves retries. But not while one of them still knows a
+    /// former topic of that name: markers name their topic, and must not go there.
+    fn is_worth_writing(&self, topic: &TopicImage) -> bool {
         let brokers = self.brokers.iter();
-        let mut serving = brokers.filter(|(id, it)| self.is_up(**id) && it.is_serving);
-        serving.all(|(_, it)| it.image.topic_by_id(topic).is_some())
+        let serving = brokers.filter(|(id, it)| self.is_up(**id) && it.is_serving);
+        let mut known = serving.map(|(_, it)| it.image.topic(topic.name()).map(TopicImage::id));
+        known.clone().all(|id| id == Some(topic.id()))
+            || known.any(|id| id.is_some_and(|id| id != topic.id()))
             || mutant::is(Glue::TopicNameTakenOver)
     }
 
