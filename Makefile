@@ -87,6 +87,10 @@ interop: quick ## real clients in five languages against a fresh server
 permissions: ## asks Apache Kafka what rules let users do: the table that a test compares Raudal with
 	tests/interop/permissions
 
+.PHONY: answers
+answers: ## asks Apache Kafka about transactions, request by request: the table that `make interop` compares Raudal with
+	tests/interop/answers --write
+
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZ_SECONDS each (needs a nightly toolchain)
 	PATH="$$(tests/tools cargo-fuzz):$$PATH" tests/fuzz $(FUZZ_SECONDS)

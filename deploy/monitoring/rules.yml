@@ -202,6 +202,14 @@ groups:
     annotations:
       summary: "Group {{ $labels.consumergroup }} has lost its members, and {{ $value }} records wait for it."
       runbook_url: "docs/monitoring.md#raudalgroupwithoutmembers"
+  - alert: RaudalTransactionHanging
+    expr: "kafka_server_replicamanager_partitionswithlatetransactionscount{job=~\"raudal.*\"} > 0"
+    for: "1m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "A transaction has outlived every timeout in {{ $value }} partitions of {{ $labels.instance }}."
+      runbook_url: "docs/monitoring.md#raudaltransactionhanging"
   - alert: RaudalTopicSilent
     expr: "sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{job=~\"raudal.*\",topic!~\"|__.*\"}[10m])) == 0 and sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{job=~\"raudal.*\"}[1h])) > 0.1"
     for: "5m"
