@@ -20,6 +20,7 @@ SMOKE_TOPICS = "data echo max min min-suppressed min-raw dif sum sws-raw sws-sup
 class Application:
     # Whether a worker may end by itself, with exit code 0.
     ends = False
+    output = "numbers"
 
     def __init__(self, tools, java, work, seconds):
         self.tools = tools
@@ -41,9 +42,10 @@ class Application:
     def numbers(self, topic, isolation):
         return json.loads(self.tools.call("Numbers", self.bootstrap, "read", topic, isolation, server=False))
 
-    def is_behind(self):
-        """Whether kills should go on beyond their time."""
-        return False
+    def written(self):
+        """How far the output has come, with markers and aborted records."""
+        ends = self.tools.call("org.apache.kafka.tools.GetOffsetShell", "--topic", self.output).split()
+        return sum(int(end.rsplit(":", 1)[1]) for end in ends)
 
     def is_done(self):
         return len(set(self.numbers("numbers", "read_committed"))) >= self.count
@@ -63,23 +65,25 @@ class Application:
 class Streams(Application):
     """Kafka Streams' own smoke test: its driver writes 20,000 records in 90 s and checks what its topology made of them."""
 
+    output = "echo"
+
     def start(self):
+        self.count = 20_000
         self.create(*SMOKE_TOPICS)
+        # A commit after the timeout, 10 s unless set, is INVALID_TXN_STATE here as in Kafka, and that ends the instance.
         properties = self.work / "streams.properties"
         properties.write_text(f"""\
 bootstrap.servers={self.bootstrap}
 processing.guarantee=exactly_once_v2
 replication.factor=3
 commit.interval.ms=500
+producer.transaction.timeout.ms=60000
 session.timeout.ms=10000
 acceptable.recovery.lag=100000
 """)
         for name in ("first", "second"):
             self.workers.append(self.process(name, lambda: [f"-Djava.io.tmpdir={self.work}", SMOKE_TEST, properties, "process"]))
         self.others.append(self.process("driver", lambda: [SMOKE_TEST, properties, "run"]))
-
-    def is_behind(self):
-        return not self.others[0].has_ended() and "20000 records produced" not in self.others[0].said()
 
     def is_done(self):
         for worker in self.workers:
@@ -175,7 +179,7 @@ class Spark(Application):
 
     def start(self):
         self.create("input", "numbers")
-        self.tools.call("Numbers", self.bootstrap, "write", "input", str(self.count), server=False)
+        self.tools.java.run("Numbers", [self.bootstrap, "write", "input", str(self.count)], "", WAIT_S).check_returncode()
         opened = [f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in ("sun.nio.ch", "java.nio", "java.lang.invoke")]
         copying = ["Copying", self.bootstrap, "input", "numbers", RATE, self.work / "checkpoints"]
         self.workers.append(self.process("spark", lambda: [*opened, f"-Djava.io.tmpdir={self.work}", *copying]))
@@ -187,7 +191,7 @@ class Spark(Application):
 
 APPLICATIONS = {"streams": Streams, "connect": Connect, "flink": Flink, "spark": Spark}
 WAIT_S = 420
-PAUSE_S = 3
+PAUSE_S = 1
 
 
 def wait(application, what, is_so):
