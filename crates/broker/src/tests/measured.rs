@@ -241,14 +241,14 @@ async fn series_are_limited_and_hidden_while_sums_count_everything() {
     ]);
     assert_eq!(
         (all.count("partition=\""), all.count(r#"topic="c""#)),
-        (3 * 15, 0)
+        (3 * 16, 0)
     );
     let some = broker
         .scrape_as(|subject| subject != Subject::Topic("a"))
         .await;
     assert_eq!(
         (some.count(r#"topic="a""#), some.count(r#"topic="b""#)),
-        (0, 9 + 15)
+        (0, 9 + 16)
     );
 }
 

@@ -66,7 +66,7 @@ impl Service for TestService {
                     async move { receiver.await.ok().map(Answer::from) },
                 ))
             }
-            Some(b'd') => {
+            Some(b'D') => {
                 let (sender, receiver) = oneshot::channel();
                 self.waiting.lock().insert(frame[1], sender);
                 Reply::Deferred(Box::pin(async move {
@@ -188,7 +188,7 @@ async fn replies_come_in_the_order_of_requests_whatever_completes_first() {
 async fn a_deferred_request_is_not_overtaken_and_does_not_wait_for_earlier_replies() {
     let server = start(Limits::default());
     let mut peer = Peer::connect(&server).await;
-    peer.send(&[b"l1", b"d2", b"end"]).await;
+    peer.send(&[b"l1", b"D2", b"end"]).await;
     server.orders.wait_for_dispatched(2).await;
     assert!(peer.has_nothing_to_read().await);
     assert_eq!(server.orders.dispatched.lock().len(), 2);

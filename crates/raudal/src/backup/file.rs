@@ -208,10 +208,10 @@ mod tests {
         let newer = decode(&Bytes::from_static(b"raudal metadata backup 2\nx=1\n\n"));
         assert_eq!(newer, Err(Unusable::Newer));
         assert_eq!(
-            check_level(7),
+            check_level(8),
             Err(Unusable::NewerCluster {
-                found: 7,
-                newest: 6
+                found: 8,
+                newest: 7
             })
         );
     }

@@ -26,8 +26,7 @@ fn the_first_controller_names_the_cluster_and_sets_its_levels() {
     assert_eq!(image.cluster_id(), Some(&*id));
     let active = image.controller().expect("active");
     assert_eq!((active.node_id, active.epoch), (NodeId(3), 0));
-    // Java clients read these levels: without `transaction.version` they use the first transaction protocol, which is
-    // the one that is served.
+    // Java clients read these levels: with `transaction.version` 2 they use the second transaction protocol.
     let levels: Vec<_> = image.features().collect();
     assert_eq!(
         levels,
@@ -36,10 +35,10 @@ fn the_first_controller_names_the_cluster_and_sets_its_levels() {
             ("group.version", 1),
             ("kraft.version", 1),
             ("metadata.version", 33),
-            ("raudal.version", 6)
+            ("raudal.version", 7),
+            ("transaction.version", 2)
         ]
     );
-    assert_eq!(image.feature_level("transaction.version"), 0);
 }
 
 #[test]

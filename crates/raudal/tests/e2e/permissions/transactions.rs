@@ -32,7 +32,7 @@ const PRODUCER: i64 = 987_654_321;
 /// The last versions of these requests in which topics have names.
 const PRODUCE: i16 = 12;
 const OFFSETS: i16 = 5;
-/// The last version of AddPartitionsToTxn that is for clients. Later ones are for brokers.
+/// The last version of `AddPartitionsToTxn` that is for clients. Later ones are for brokers.
 const ADD: i16 = 3;
 
 /// Gives every transactional id a producer, and opens a transaction.
