@@ -32,7 +32,9 @@ fn check<M: Message>(body: &[u8], version: i16) {
     };
     let again = frame::encode_body(&value, version).expect("what was read can be written");
     match frame::decode_body::<M>(again, version) {
-        Ok(twice) => assert_eq!(value, twice),
+        Ok(twice) if twice == value => {}
+        // A quota may be NaN, which is not equal to itself.
+        Ok(twice) => assert_eq!(format!("{value:?}"), format!("{twice:?}")),
         // Unknown tags are gone, and with them the memory that their bytes would have allowed.
         Err(DecodeError::TooMuchMemory { .. }) => {}
         Err(error) => panic!("{error} after writing {value:?}"),
