@@ -14,6 +14,7 @@ mod address;
 pub mod admin;
 mod backoff;
 mod broker_choice;
+mod by_topic;
 mod client;
 mod config;
 mod connection;

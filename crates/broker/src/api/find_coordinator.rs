@@ -78,14 +78,11 @@ fn create_topic_if_needed(ctx: &Ctx<'_>, asked: &Asked) {
 
 /// The leader of the partition that keeps the key.
 fn leader_of(image: &MetadataImage, key_type: i8, key: &str) -> Option<NodeId> {
-    let partition = match key_type {
-        GROUP => partition_of(image, key)?.1,
-        TRANSACTION => image
-            .topic(TRANSACTIONS_TOPIC)?
-            .partition(transaction::partition_of(image, key)?)?,
-        _ => return None,
-    };
-    partition.leader
+    match key_type {
+        GROUP => partition_of(image, key)?.1.leader,
+        TRANSACTION => transaction::registration_of(image, key)?.leader,
+        _ => None,
+    }
 }
 
 /// A question, and who asks.

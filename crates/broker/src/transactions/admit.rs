@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::transaction::{Protocol, TRANSACTIONS_TOPIC, partition_of};
+use coordinator::transaction::{Protocol, registration_of};
 use protocol::Str;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTransaction,
@@ -146,8 +146,7 @@ impl Admitting {
     /// `None` also if a marker shows that there is a newer coordinator than this broker knows of.
     fn coordinator(&self, state: &BrokerState) -> Option<NodeId> {
         let image = state.image();
-        let topic = image.topic(TRANSACTIONS_TOPIC)?;
-        let partition = topic.partition(partition_of(&image, &self.id)?)?;
+        let partition = registration_of(&image, &self.id)?;
         let is_newest =
             |(_, question): &(_, Question)| question.coordinator_epoch <= partition.leader_epoch;
         partition

@@ -12,6 +12,7 @@ use protocol::messages::write_txn_markers::{
 use types::{Offset, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
 use super::Admin;
+use crate::by_topic::by_topic;
 use crate::request::Target;
 use crate::{Error, Result};
 
@@ -109,16 +110,12 @@ impl Admin {
 }
 
 fn request<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> DescribeProducersRequest {
-    let mut by_topic: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for key in partitions {
-        by_topic.entry(&key.topic).or_default().push(key.partition);
-    }
     let topic = |(name, partition_indexes): (&str, _)| TopicRequest {
         name: Str::from(name),
         partition_indexes,
     };
     DescribeProducersRequest {
-        topics: by_topic.into_iter().map(topic).collect(),
+        topics: by_topic(partitions).into_iter().map(topic).collect(),
     }
 }
 

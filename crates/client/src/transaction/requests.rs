@@ -20,6 +20,7 @@ use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, Uuid};
 
 use super::state::{EndTry, Tries};
 use super::{GroupMember, GroupOffsets, TransactionProtocol};
+use crate::by_topic::by_topic;
 use crate::request::Target;
 use crate::{Client, Error, Result};
 
@@ -81,10 +82,7 @@ impl Coordinator {
         identity: ProducerIdAndEpoch,
         partitions: &[TopicPartition],
     ) -> Result<Tries> {
-        let mut by_topic: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for key in partitions {
-            by_topic.entry(&key.topic).or_default().push(key.partition);
-        }
+        let topics = by_topic(partitions);
         let topic = |(name, partitions): (&&str, &Vec<i32>)| AddPartitionsToTxnTopic {
             name: Str::from(*name),
             partitions: partitions.clone(),
@@ -93,7 +91,7 @@ impl Coordinator {
             v3_and_below_transactional_id: self.id(),
             v3_and_below_producer_id: identity.id.0,
             v3_and_below_producer_epoch: identity.epoch.0,
-            v3_and_below_topics: by_topic.iter().map(topic).collect(),
+            v3_and_below_topics: topics.iter().map(topic).collect(),
             ..AddPartitionsToTxnRequest::default()
         };
         let check = |response: &AddPartitionsToTxnResponse| {

@@ -41,7 +41,7 @@ pub use shard::HostedShard;
 pub use state::{Phase, Protocol, Transaction, TransactionalId};
 pub use table::{Filter, Table};
 
-use metadata::MetadataImage;
+use metadata::{MetadataImage, PartitionRegistration};
 use types::PartitionIndex;
 
 /// The topic that keeps transactional ids.
@@ -53,4 +53,17 @@ pub fn partition_of(image: &MetadataImage, id: &str) -> Option<PartitionIndex> {
     let count = image.topic(TRANSACTIONS_TOPIC)?.partition_count();
     let count = PartitionIndex::try_from(count).ok().filter(|it| *it > 0)?;
     Some(crate::place::as_kafka(crate::place::java_hash(id), count))
+}
+
+/// The registration of that partition. Its leader is the id's coordinator.
+#[must_use]
+pub fn registration_of<'a>(
+    image: &'a MetadataImage,
+    id: &str,
+) -> Option<&'a PartitionRegistration> {
+    Some(
+        image
+            .topic(TRANSACTIONS_TOPIC)?
+            .partition(partition_of(image, id)?)?,
+    )
 }

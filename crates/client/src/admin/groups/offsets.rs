@@ -15,6 +15,7 @@ use types::{ErrorCode, Offset, TopicPartition};
 
 use super::super::Admin;
 use super::super::by_coordinator::ByKey;
+use crate::by_topic::by_topic;
 use crate::request::Target;
 use crate::{Error, Result};
 
@@ -148,14 +149,6 @@ fn fetch_requests(
         groups: groups.collect(),
         ..OffsetFetchRequest::default()
     }]
-}
-
-fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>> {
-    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for key in partitions {
-        topics.entry(&key.topic).or_default().push(key.partition);
-    }
-    topics
 }
 
 fn fetched(
