@@ -5,6 +5,7 @@
 //! transaction wait for its coordinator before they are appended.
 
 mod failure;
+mod naming;
 mod tickets;
 mod wait;
 
@@ -16,7 +17,7 @@ use protocol::messages::produce::{
     ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
 use security::acl::{Operation, ResourceKind};
-use types::{ErrorCode, TimestampMs, TopicId, Uuid};
+use types::{ErrorCode, TimestampMs};
 
 use super::Ctx;
 use super::hints::Hints;
@@ -24,11 +25,10 @@ use super::lookup::{self, TopicRef};
 use super::view::is_internal;
 use crate::partition::{Appended, Partition};
 use failure::Failure;
+use naming::topic_ref;
 use tickets::Tickets;
 use wait::Unfinished;
 
-/// Since which version topics go by id.
-const FIRST_VERSION_BY_ID: i16 = 13;
 /// Since which version an answer may name the leader.
 const FIRST_VERSION_WITH_HINTS: i16 = 10;
 /// Since which version zstd may be sent.
@@ -206,13 +206,6 @@ impl Produce<'_> {
             name_leader(&mut self.hints, topic, &mut response, self.ctx.version());
         }
         response
-    }
-}
-
-const fn topic_ref(version: i16, name: &str, id: Uuid) -> TopicRef<'_> {
-    match version {
-        FIRST_VERSION_BY_ID.. => TopicRef::Id(TopicId(id)),
-        _ => TopicRef::Name(name),
     }
 }
 

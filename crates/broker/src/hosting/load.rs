@@ -9,39 +9,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::{Entry, read_entries};
-use protocol::records::{BatchError, split_batches};
+use protocol::records::split_batches;
 use storage::ReadError;
 use tracing::{debug, error, info};
 use types::Offset;
 
-use super::Shards;
 use super::hosted::{Coordinator, Hosted};
-use crate::partition::{Denied, HighWatermarkListener};
+use super::{LoadError, Shards};
+use crate::partition::HighWatermarkListener;
 
 /// Logs read at once.
 const LOADS_MAX: usize = 2;
 /// How soon a log that could not be read is read again.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
-
-/// Why a log was not read to its end.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum LoadError {
-    /// This broker does not lead in that epoch any more, which is no mistake.
-    #[error("not the leader any more")]
-    Resigned,
-    #[error("a panic")]
-    Panicked,
-    #[error(transparent)]
-    Read(#[from] ReadError),
-    #[error(transparent)]
-    Batch(#[from] BatchError),
-}
-
-impl From<Denied> for LoadError {
-    fn from(_denied: Denied) -> Self {
-        Self::Resigned
-    }
-}
 
 impl<C: Coordinator> Shards<C> {
     /// The shard's log is read as soon as a thread is free.

@@ -22,12 +22,13 @@
 mod alarm;
 mod hosted;
 mod load;
+mod load_error;
 mod load_queue;
 mod shards;
 mod task;
 mod write;
 
 pub(crate) use hosted::{Coordinator, Hosted};
-pub(crate) use load::LoadError;
+pub(crate) use load_error::LoadError;
 pub(crate) use shards::{Shards, Surroundings};
 pub(crate) use write::{WriteFailure, batch_of};

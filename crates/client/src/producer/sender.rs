@@ -24,6 +24,7 @@ use super::shared::Shared;
 use super::wire::{self, Parcel};
 use crate::connection::BrokerConnection;
 use crate::request::MARKERS_PAUSE;
+use crate::transaction::state::Added;
 use crate::{Acks, Client, Error, Result};
 
 /// How often the task checks all queues if nothing wakes it.
@@ -39,7 +40,7 @@ enum Event {
     Answered(i32, Vec<Parcel>, Result<ProduceResponse>),
     Identified(Result<Identity>),
     Refreshed(Result<()>),
-    Added(super::transactional::Added),
+    Added(Added),
 }
 
 /// The state of the task.

@@ -1,15 +1,11 @@
 //! Where the producer meets its transaction: both are changed under one lock, so that no record is queued for a
 //! transaction that has failed, and none is sent to a partition that the coordinator does not know.
 
-use types::TopicPartition;
-
 use super::pass::key;
 use super::shared::Shared;
 use super::{Flushing, Producer};
-use crate::Result;
 use crate::transaction::requests::Coordinator;
-use crate::transaction::state::Transaction;
-use crate::transaction::state::Tries;
+use crate::transaction::state::{Added, Transaction};
 
 impl Producer {
     /// From now on all records belong to transactions. None has been queued yet.
@@ -38,9 +34,6 @@ impl Producer {
         Flushing::new(&self.shared)
     }
 }
-
-/// The partitions that were added to the transaction.
-pub(super) type Added = Result<(Vec<TopicPartition>, Tries)>;
 
 impl Shared {
     /// The request that tells the coordinator of all new partitions with a waiting batch, ready or not. `None` while

@@ -20,6 +20,9 @@ use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
 use super::{TransactionError, TransactionProtocol};
 use crate::{Error, Result};
 
+/// The partitions that were added to the transaction.
+pub(crate) type Added = Result<(Vec<TopicPartition>, Tries)>;
+
 /// The transaction of one producer. It lives under the lock of the producer's queues.
 #[derive(Debug)]
 pub(crate) struct Transaction {

@@ -12,6 +12,7 @@ use replication::PartitionKey;
 use security::acl::Operation;
 use types::ProducerIdAndEpoch;
 
+use super::naming::topic_ref;
 use crate::api::transaction::are_served;
 use crate::api::view::is_internal;
 use crate::api::{Ctx, lookup};
@@ -100,7 +101,7 @@ fn transactional_batches(
     let mut batches = Vec::new();
     let image = ctx.image();
     for topic in &request.topic_data {
-        let topic_ref = super::topic_ref(ctx.version(), &topic.name, topic.topic_id);
+        let topic_ref = topic_ref(ctx.version(), &topic.name, topic.topic_id);
         if ctx.check_topic(Operation::Write, topic_ref).is_err() {
             continue;
         }
