@@ -20,7 +20,7 @@ use protocol::messages::write_txn_markers::{
 };
 use protocol::records::{BatchBuilder, Compression};
 use protocol::{RecordSet, Str};
-use types::{ErrorCode, ProducerEpoch, ProducerId};
+use types::{ProducerEpoch, ProducerId};
 
 use super::visitor::{Codes, Visitor, each, one};
 use super::{GROUPS, TOPICS};
@@ -148,7 +148,7 @@ async fn write(visitor: &mut Visitor, id: &'static str) {
     visitor
         .ask_in(PRODUCE, request, |it| {
             let codes = each!(it.responses, name, partition_responses);
-            under(id, either_refusal(codes))
+            under(id, codes)
         })
         .await;
     let request = EndTxnRequest {
@@ -159,18 +159,6 @@ async fn write(visitor: &mut Visitor, id: &'static str) {
     visitor
         .ask(request, |it| under(id, one(it.error_code)))
         .await;
-}
-
-/// Where both the transactional id and the topic are refused, Kafka names the id and Raudal the topic.
-fn either_refusal(mut codes: Codes) -> Codes {
-    for (_of, code) in &mut codes {
-        if *code == i32::from(ErrorCode::TopicAuthorizationFailed.to_wire()) {
-            *code = ErrorCode::TransactionalIdAuthorizationFailed
-                .to_wire()
-                .into();
-        }
-    }
-    codes
 }
 
 fn transactional_batch() -> RecordSet {
