@@ -19,7 +19,7 @@ PYTHON_PACKAGES = {
     ],
 }
 # Short-lived programs on few cores: skip the optimising compiler, use one collector thread.
-JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-Xmx2g"]
+JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-Xmx256m"]
 
 
 @dataclasses.dataclass

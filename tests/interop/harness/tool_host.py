@@ -9,7 +9,8 @@ class ToolHost:
     """Starts with the first call, and ends with this process. For one thread at a time."""
 
     def __init__(self, programs):
-        self.command = [*programs, "ToolHost"]
+        # It holds all that a tool prints, which for a dump of every record does not fit into the clients' 256 MB.
+        self.command = [*programs, "-Xmx2g", "ToolHost"]
         self.process = None
 
     def run(self, main_class, arguments, stdin, timeout):
