@@ -23,6 +23,28 @@ struct Node {
 
 impl Node {
     async fn start(id: i32, observed: &[&Self], joins_by_itself: bool) -> Self {
+        Self::start_with(id, observed, joins_by_itself, |_| ()).await
+    }
+
+    /// With an empty disk, and `controller.quorum.voters` that names this node and the other one.
+    async fn start_beside(id: i32, other: &Self, other_id: i32) -> Self {
+        let other = Voter {
+            node_id: NodeId(other_id),
+            node: VoterNode {
+                address: other.address.clone(),
+                directory_id: DirectoryId::ZERO,
+            },
+            connector: Connector::tcp(other.address.clone()),
+        };
+        Self::start_with(id, &[], false, |config| config.voters.push(other)).await
+    }
+
+    async fn start_with(
+        id: i32,
+        observed: &[&Self],
+        joins_by_itself: bool,
+        adjust: impl FnOnce(&mut QuorumConfig),
+    ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
         let directory_id = directory_id(u64::try_from(id).expect("small"));
@@ -35,7 +57,7 @@ impl Node {
             connector: Connector::tcp(address.clone()),
         };
         let connectors = observed.iter().map(|node| node.address.clone());
-        let config = QuorumConfig {
+        let mut config = QuorumConfig {
             identity: Identity {
                 node_id: NodeId(id),
                 directory_id,
@@ -65,6 +87,7 @@ impl Node {
             dialler: rpc::transport::Dialler::default(),
             transport: TransportConfig::default(),
         };
+        adjust(&mut config);
         let store = Arc::new(MemoryStore::default());
         let quorum = Quorum::start_on(store, durable::Recovered::default(), config).await;
         let quorum = quorum.expect("an empty store");
@@ -171,6 +194,23 @@ async fn a_controller_observes_gets_the_log_by_a_snapshot_votes_and_leads() {
     let goal = leader.quorum.next_offset() - 1;
     until(|| first.quorum.published().image().offset() >= goal).await;
     for node in [first, second, third] {
+        node.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn an_empty_controller_finds_a_leader_that_its_settings_do_not_name() {
+    let first = Node::start(1, &[], false).await;
+    first.leads().await;
+    let added = Node::start(5, &[&first], false).await;
+    until(|| first.observers() == [5]).await;
+    assert_eq!(first.add(&added, 5).await, Ok(()));
+    assert_eq!(first.remove(1, directory_id(1)).await, Ok(()));
+    added.leads().await;
+
+    let empty = Node::start_beside(2, &first, 1).await;
+    until(|| added.observers() == [1, 2]).await;
+    for node in [empty, first, added] {
         node.stop().await;
     }
 }

@@ -140,7 +140,7 @@ pub(super) enum Outcome {
     Joined,
 }
 
-/// Asks the other first voters until it is clear what this node is.
+/// Asks the other first voters, and the leader that they name, until it is clear what this node is.
 ///
 /// # Errors
 /// This node must not take part: see [`StopReason`].
@@ -149,13 +149,21 @@ pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome,
     let ids: BTreeSet<u64> = voters.iter().map(|v| raft_id(v.node_id)).collect();
     let all = Membership::new(vec![ids], BTreeMap::<u64, VoterNode>::new());
     let mut is_told = false;
+    let mut hinted = None;
     loop {
         if !local.standing.is_on_probation() {
             return Ok(Outcome::Joined);
         }
         let others = voters.iter().filter(|v| raft_id(v.node_id) != own);
-        let asked = others.map(|voter| ask(local, &voter.connector, Wish::None));
+        let ways = others.map(|voter| &voter.connector).chain(&hinted);
+        let asked = ways.map(|way| ask(local, way, Wish::None));
         let answers = futures_util::future::join_all(asked).await;
+        // The leader may be a voter that was added later.
+        let followers = answers.iter().flatten().filter(|it| it.has_leader);
+        hinted = followers
+            .filter_map(|it| it.leader.clone())
+            .find(|(leader, _)| voters.iter().all(|voter| voter.node_id != *leader))
+            .map(|(_, address)| local.peers.to(address));
         let mut founders = BTreeSet::from([own]);
         let (mut leader, mut remembers) = (None, None);
         for answer in answers.into_iter().flatten() {
