@@ -32,6 +32,13 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
     write(root)?;
     let mut cargo = Command::new("cargo");
     cargo.current_dir(root);
+    // Cargo has set these for xtask. The build script of ring watches them, and TLS would be compiled once more.
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            cargo.env_remove(&name);
+        }
+    }
     cargo.env(
         "RUSTC_WORKSPACE_WRAPPER",
         root.join("xtask/src/mutants/rustc"),
