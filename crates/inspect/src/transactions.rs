@@ -14,6 +14,11 @@ use types::{ErrorCode, Offset, ProducerId, TimestampMs, TopicPartition};
 /// Kafka's default of `transaction.max.timeout.ms`. No coordinator keeps a transaction open for longer.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
 
+const STATE_TOPIC: &str = "__transaction_state";
+
+/// Only a rule for all transactional ids lets a user describe this one.
+const UNUSED_ID: &str = "~ any transactional id";
+
 /// A producer in one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionProducer {
@@ -43,8 +48,8 @@ pub enum Fate {
     Coordinated,
     /// It stays open until an operator aborts it.
     Hanging,
-    /// No coordinator names it, but it is young or a coordinator has not answered. Coordinators do not list the ids that
-    /// the user may not describe.
+    /// No coordinator names it, but it is young, or one may have it: a coordinator is down, or the user may not describe
+    /// all ids.
     Unclaimed,
 }
 
@@ -128,6 +133,7 @@ impl Search<'_> {
         }
         let mut filter = TransactionFilter::default();
         filter.producer_ids = producer_ids.into_iter().collect();
+        let coordinators_before = coordinators(admin).await;
         let listing = admin.list_transactions(&filter).await?;
         let listed = listing.transactions.iter();
         let ids: HashMap<ProducerId, &str> = listed
@@ -141,6 +147,10 @@ impl Search<'_> {
                     .await?
             }
         };
+        let has_unlisted = filter.producer_ids.iter().any(|id| !ids.contains_key(id));
+        let is_whole = has_unlisted
+            && listing.failed.is_empty()
+            && lists_all(admin, coordinators_before).await;
         for producer in all {
             let Some(open) = &mut producer.open else {
                 continue;
@@ -151,7 +161,7 @@ impl Search<'_> {
             open.transactional_id = id.map(str::to_owned);
             open.fate = match id.and_then(|id| described.get(id)) {
                 Some(described) => fate(described, &producer.partition),
-                None if is_old && listing.failed.is_empty() => Fate::Hanging,
+                None if is_old && is_whole => Fate::Hanging,
                 None => Fate::Unclaimed,
             };
         }
@@ -185,6 +195,38 @@ impl Search<'_> {
         }
         Ok(())
     }
+}
+
+/// Leader and leader epoch of each partition of `__transaction_state`; empty if that topic does not exist. `None` if a
+/// partition has no leader, or the brokers do not tell.
+async fn coordinators(admin: &Admin) -> Option<Vec<(i32, i32)>> {
+    let described = admin.describe_topics(&[STATE_TOPIC.to_owned()]).await;
+    match described.ok()?.pop()?.1 {
+        Ok(topic) => {
+            let leaders = topic.partitions.iter();
+            let leaders =
+                leaders.map(|it| (it.leader >= 0).then_some((it.leader, it.leader_epoch)));
+            leaders.collect()
+        }
+        Err(error) => (error.code() == Some(ErrorCode::UnknownTopicOrPartition)).then(Vec::new),
+    }
+}
+
+/// Whether the list that the brokers have just given has all ids. They leave out without a word the ids whose
+/// coordinator is down, and those that the user may not describe.
+async fn lists_all(admin: &Admin, coordinators_before: Option<Vec<(i32, i32)>>) -> bool {
+    let now = coordinators(admin).await;
+    let Some(now) = now.filter(|now| Some(now) == coordinators_before.as_ref()) else {
+        return false;
+    };
+    if now.is_empty() {
+        return true;
+    }
+    let described = admin.describe_transactions(&[UNUSED_ID]).await;
+    described.is_ok_and(|described| {
+        let mut errors = described.into_values().filter_map(Result::err);
+        errors.all(|error| error.code() == Some(ErrorCode::TransactionalIdNotFound))
+    })
 }
 
 fn fate(described: &Result<TransactionDescription>, partition: &TopicPartition) -> Fate {

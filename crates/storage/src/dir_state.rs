@@ -44,6 +44,8 @@ struct Inner {
     /// Bytes synced since the recovery points were last written to their checkpoint. A recovery would read them again.
     synced_bytes: AtomicU64,
     room: Room,
+    /// Held while a log is scanned for aborted transactions. Never waited for.
+    scanning: Mutex<()>,
 }
 
 /// Whether writes were lost, and whether `boot-id` says so for the next start.
@@ -79,6 +81,7 @@ impl DirState {
                 noted: Mutex::default(),
                 synced_bytes: AtomicU64::new(0),
                 room: Room::default(),
+                scanning: Mutex::default(),
             }),
         }
     }
@@ -104,8 +107,8 @@ impl DirState {
     /// Locks a mutex whose holder may be waiting for the disk. Gives up once the directory is offline, because a disk
     /// that hangs may never answer.
     ///
+    /// # Errors
     /// [`Error::Offline`] if the directory is offline.
-    /// [`Error::Offline`] if the directory is.
     pub(crate) fn lock<'a, T>(&self, mutex: &'a Mutex<T>) -> Result<MutexGuard<'a, T>, Error> {
         loop {
             self.check()?;
@@ -253,6 +256,11 @@ impl DirState {
     /// The error of a full disk, if too little would be left for other files.
     pub(crate) fn take_room(&self, disk: &dyn Disk, size_bytes: u64) -> Result<(), Error> {
         self.inner.room.take(disk, &self.inner.path, size_bytes)
+    }
+
+    /// The turn to scan a whole log; `None` while another thread has it.
+    pub(crate) fn try_scan(&self) -> Option<MutexGuard<'_, ()>> {
+        self.inner.scanning.try_lock()
     }
 
     fn offline_error(&self, reason: String) -> Error {

@@ -87,7 +87,7 @@ impl Partition {
         })
     }
 
-    /// The coordinator has not confirmed the batch with that first sequence: later ones must not overtake it.
+    /// The batch with that first sequence is not in the log yet: later ones must not overtake it.
     pub(crate) fn on_unverified(&self, producer: ProducerIdAndEpoch, base_sequence: i32) {
         let state = self.state.lock();
         // A follower's log may be locked for as long as it is being cut.

@@ -53,6 +53,7 @@ impl TestBroker {
     /// With a topic "t" of one partition. Broker 2 follows the coordinator's log if `is_followed`.
     async fn with_transactions(is_followed: bool) -> (Self, Client) {
         let broker = Self::start().await;
+        broker.is_heard(Duration::from_hours(1));
         broker.state.producer_ids.give(7..100);
         let level = |name: &str, level| {
             v1::FeatureLevel {
@@ -278,6 +279,30 @@ async fn the_first_protocol_writes_only_where_its_open_transaction_was_announced
         ErrorCode::TransactionAbortable,
     );
     assert_eq!((broker.stable_end(), broker.end_of("t")), (2, 2));
+}
+
+#[tokio::test]
+async fn a_verified_batch_that_the_log_refuses_is_not_overtaken() {
+    let (broker, client) = TestBroker::with_transactions(false).await;
+    client.init().await;
+    assert_eq!(client.add(&["t"]).await, [0]);
+    broker
+        .set_topic_config("t", "max.message.bytes", "20")
+        .await;
+    assert_code(client.write(FIRST, 0, 0).await, ErrorCode::MessageTooLarge);
+    broker
+        .set_topic_config("t", "max.message.bytes", "999")
+        .await;
+    let overtaking = client.write(FIRST, 0, 1).await;
+    assert_code(overtaking, ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!(client.write(FIRST, 0, 0).await, 0);
+}
+
+#[tokio::test]
+async fn a_coordinator_that_may_be_deposed_lists_nothing() {
+    let (broker, client) = TestBroker::with_transactions(false).await;
+    broker.state.lease.end();
+    assert_eq!(client.states().await, None);
 }
 
 #[tokio::test]

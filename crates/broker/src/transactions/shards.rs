@@ -83,8 +83,8 @@ impl Transactions {
     /// Shows every id under the lock of its shard.
     ///
     /// # Errors
-    /// The code to answer instead, after all that could be shown: a list without the ids that are still being loaded would
-    /// pass for a whole one.
+    /// The code to answer instead, after all that could be shown: a list without the ids that are still being loaded, or
+    /// that another broker coordinates by now, would pass for a whole one.
     pub(crate) fn for_each(
         &self,
         mut show: impl FnMut(&str, &Transaction),
@@ -94,6 +94,9 @@ impl Transactions {
             false => Ok(()),
         };
         for hosted in self.shards.all() {
+            if !self.shards.broker.surely_leads(&hosted.partition) {
+                result = Err(ErrorCode::CoordinatorNotAvailable);
+            }
             hosted.look(self, |shard| match shard.table() {
                 Ok(table) => table.iter().for_each(|(id, it)| show(id, it)),
                 Err(code) => result = Err(code),

@@ -108,7 +108,8 @@ impl<C> Serving<C> {
             rules.decide(completed.as_ref().or(known), &asked.request)
         });
         let answer = match decision {
-            Decision::Answer(answer) if is_look || host.surely_leads() => answer,
+            Decision::Answer(answer) if host.surely_leads() => answer,
+            Decision::Answer(_) if is_look => Answer::Refused(ErrorCode::CoordinatorNotAvailable),
             Decision::Answer(answer) => self.prove_leadership(host, at, &asked.id, answer),
             _ if completed.is_some() => return self.wait_for_markers(at, asked),
             Decision::NeedsProducerId => {

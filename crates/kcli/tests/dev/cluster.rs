@@ -20,7 +20,8 @@ pub(crate) fn binary() -> Option<PathBuf> {
 /// A place for a cluster, and kcli that knows it.
 pub(crate) struct Cluster {
     dir: TempDir,
-    /// The brokers' for clients, then the controllers', then the brokers' own.
+    /// The brokers' for clients, then the controllers', then the brokers' own. One more in each row, for a
+    /// controller apart.
     ports: Vec<Port>,
     count: u16,
 }
@@ -37,7 +38,7 @@ impl Cluster {
     pub(crate) fn new(count: u16) -> Self {
         Self {
             dir: tempfile::tempdir().expect("a folder"),
-            ports: Port::reserve_rows(4, count, ROWS_APART),
+            ports: Port::reserve_rows(4, count + 1, ROWS_APART),
             count,
         }
     }

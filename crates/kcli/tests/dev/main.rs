@@ -9,6 +9,7 @@ mod fields;
 #[path = "../promises/mod.rs"]
 mod promises;
 mod scenarios;
+mod transactions;
 
 use std::process::ExitCode;
 

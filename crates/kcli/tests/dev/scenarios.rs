@@ -9,7 +9,7 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{events, fields};
+use crate::{events, fields, transactions};
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -37,6 +37,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "the_history_tells_who_changed_a_topic_and_what_it_looked_like",
         events::history,
+    ),
+    (
+        "a_transaction_whose_coordinator_is_down_or_hidden_does_not_count_as_hanging",
+        transactions::unseen_coordinator,
     ),
     ("a_drill_asks_first_and_respects_protection", drill_asks),
     (

@@ -53,7 +53,13 @@ impl Log {
                 self.aborts.is_kept = true;
             }
             let listed = known.as_ref().and_then(|known| known.tallies.get(&base));
-            if base < replay_from && found != listed.copied().unwrap_or_default() {
+            // Compaction has merged segments, and their entries may not have come along.
+            let inside = base + 1..self.end_of(i);
+            let has_swallowed = known.as_ref().is_some_and(|known| {
+                !inside.is_empty() && known.tallies.range(inside).next().is_some()
+            });
+            if base < replay_from && (has_swallowed || found != listed.copied().unwrap_or_default())
+            {
                 doubted_below = doubted_below.max(self.end_of(i));
             }
         }

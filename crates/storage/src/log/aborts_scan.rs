@@ -1,6 +1,7 @@
 //! Makes the index of aborted transactions anew from the log's batches, while the log is in use.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use types::Offset;
@@ -15,24 +16,43 @@ use crate::{AbortedTransaction, Error, ReadError};
 /// the last one, under the lock.
 const UNLOCKED_PASS_COUNT: usize = 2;
 
-/// Scans the headers of all batches, unless the index is complete by now. Blocks for the disk.
+/// A scan that has met damage is not repeated sooner. Consumers ask again at once, and each try reads up to the damage.
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_mins(1);
+
+/// Scans the headers of all batches, unless the index is complete by now. Blocks for the disk. One log of a directory is
+/// scanned at a time, so that the other threads that read for clients stay free.
 ///
 /// # Errors
 /// [`ReadError::Changed`] if another thread is scanning, or the log was truncated or compacted meanwhile.
 pub(super) fn scan_for_aborts(log: &Mutex<Log>) -> Result<(), ReadError> {
-    let truncation_count = {
-        let mut log = log.lock();
+    let (dir_state, clock) = {
+        let log = log.lock();
         let is_damaged = log.segments.iter().any(|it| it.has_damaged_aborts());
         if log.aborts.doubted_below == 0 && !is_damaged {
             return Ok(());
         }
-        if std::mem::replace(&mut log.aborts.is_scanning, true) {
-            return Err(ReadError::Changed);
+        if let Some((error, until)) = log.aborts.failed_scan.as_deref()
+            && log.deps.clock.monotonic() < *until
+        {
+            return Err(error.clone().into());
         }
+        (log.dir_state.clone(), Arc::clone(&log.deps.clock))
+    };
+    let _turn = dir_state.try_scan().ok_or(ReadError::Changed)?;
+    let scanned = scan(log);
+    if let Err(ReadError::Storage(error @ Error::Corrupt { .. })) = &scanned {
+        let until = clock.monotonic() + PAUSE_AFTER_FAILURE;
+        log.lock().aborts.failed_scan = Some(Box::new((error.clone(), until)));
+    }
+    scanned
+}
+
+fn scan(log: &Mutex<Log>) -> Result<(), ReadError> {
+    let truncation_count = {
+        let log = log.lock();
         tracing::info!(partition = %log.topic_partition, "the log is scanned for aborted transactions");
         log.truncation_count
     };
-    let _running = Running(log);
     let mut scanned = Scanned::default();
     for _ in 0..UNLOCKED_PASS_COUNT {
         let reader = log.lock().reader();
@@ -51,15 +71,6 @@ pub(super) fn scan_for_aborts(log: &Mutex<Log>) -> Result<(), ReadError> {
     scanned.go_on(&log.segments, log.log_end_offset)?;
     log.replace_aborts(&scanned.entries);
     Ok(())
-}
-
-/// Ends the scan in the log's state when it is dropped, also after a panic.
-struct Running<'a>(&'a Mutex<Log>);
-
-impl Drop for Running<'_> {
-    fn drop(&mut self) {
-        self.0.lock().aborts.is_scanning = false;
-    }
 }
 
 /// The result of a scan so far.

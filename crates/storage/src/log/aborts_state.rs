@@ -1,9 +1,11 @@
 //! What a log keeps about its `.txnindex` files: see [`aborts`](super::aborts).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use types::Offset;
 
+use crate::Error;
 use crate::segment::Segment;
 
 /// The state of a log's index of aborted transactions.
@@ -17,6 +19,6 @@ pub(super) struct Aborts {
     pub(super) segments: Option<Arc<[Arc<Segment>]>>,
     /// Whether a file may differ from its index.
     pub(super) has_unwritten: bool,
-    /// Whether a thread is making the index anew.
-    pub(super) is_scanning: bool,
+    /// Why the index could not be made anew, and until when that is the answer. Monotonic.
+    pub(super) failed_scan: Option<Box<(Error, Duration)>>,
 }

@@ -37,7 +37,8 @@ impl Log {
         self.replay_producers(from, |segment, entry| {
             segment.push_abort(entry);
         })?;
-        if self.aborts.is_kept || self.producers.has_transactions() {
+        let has_aborts = self.segments.iter().any(|it| it.has_abort_index());
+        if self.aborts.is_kept || has_aborts || self.producers.has_transactions() {
             self.on_aborts_changed();
         }
         if has_lost_records {

@@ -93,7 +93,6 @@ impl Log {
             reopened.producers.recall_ended(&self.producers, end);
             reopened.markers_known_from = end.min(self.markers_known_from);
         }
-        reopened.aborts.is_scanning = self.aborts.is_scanning;
         reopened.set_config(self.config.clone());
         reopened.syncing.flush_count = self.syncing.flush_count;
         reopened.continue_cleaning(&self.cleaning);

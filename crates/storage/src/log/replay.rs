@@ -8,6 +8,7 @@ use types::Offset;
 
 use crate::producers::Producers;
 use crate::segment::Segment;
+use crate::segment::scan::Stop;
 use crate::{AbortedTransaction, Error};
 
 /// Replays the batches that have offsets in this range. Of records it reads only the headers. `on_aborted` gets each
@@ -38,8 +39,16 @@ pub(super) fn replay(
             }
             let bytes = scan.read_batch(&scanned);
             let bytes = bytes.map_err(|e| segment.corrupt(e.into()))?;
-            let record = Batch::parse(&bytes).and_then(|batch| batch.control_record());
-            if let Ok(Some(ControlRecord::EndTxn(marker))) = record
+            // One flipped bit makes a commit of an abort.
+            let batch = Batch::parse(&bytes).and_then(|batch| batch.check_crc().map(|()| batch));
+            let batch = batch.map_err(|error| {
+                segment.corrupt(Stop::Bad {
+                    position: scanned.position,
+                    offset: header.base_offset,
+                    reason: error.to_string(),
+                })
+            })?;
+            if let Ok(Some(ControlRecord::EndTxn(marker))) = batch.control_record()
                 && let Some(entry) = producers.on_marker(header, marker, header.max_timestamp)
             {
                 on_aborted(segment, entry);

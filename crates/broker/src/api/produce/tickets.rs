@@ -83,7 +83,8 @@ pub(super) fn get(
         let verdicts = admitting.ask(&state).await;
         for ((partition, verdict), sequence) in admitting.partitions().zip(verdicts).zip(sequences)
         {
-            if verdict.is_err() {
+            // The log may still refuse a verified batch, and in the first protocol any sequence may begin.
+            if verdict.is_err() || protocol == Protocol::First {
                 partition.on_unverified(producer, sequence);
             }
             tickets.by_partition.insert(partition.key(), verdict);

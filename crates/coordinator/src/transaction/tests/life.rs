@@ -187,6 +187,11 @@ fn an_epoch_that_could_not_be_written_is_forgotten() {
 fn a_coordinator_that_may_be_deposed_answers_only_through_its_followers() {
     let mut scene = Scene::open(2);
     scene.broker.is_cut_off = true;
+    // An operator who is told that nothing is open would abort what the next coordinator has begun.
+    assert_eq!(
+        scene.call(Request::Describe),
+        Answer::Refused(ErrorCode::CoordinatorNotAvailable)
+    );
     scene.ask(add(producer(1, 7), &[0]));
     assert!(scene.broker.answers.is_empty());
     scene.pass(5000);

@@ -48,6 +48,7 @@ use transaction::Transactions;
 /// Sends all events, then prints a summary.
 pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     let format = produce.line_format()?;
+    produce.transaction.check()?;
     let input = input::Input::open_all(&produce.files)?;
     let config = produce.producer_config(context)?;
     let is_prompting = produce.reads_stdin() && std::io::stdin().is_terminal();

@@ -129,9 +129,8 @@ impl<'a> Transactions<'a> {
                 },
             }
         }
-        if self.events.produce.reads_stdin() {
-            drop(timeout(INTERRUPT_WITHIN, interrupt.cancelled()).await);
-        }
+        // Also for named files, which may be pipes.
+        drop(timeout(INTERRUPT_WITHIN, interrupt.cancelled()).await);
         self.end().await
     }
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 use clap::Args;
 use client::TransactionConfig;
 
-use crate::when;
+use crate::failure::Failure;
+use crate::{quantity, when};
 
 /// Long enough for a large file or for typing. If kcli is killed, `read_committed` consumers wait this long.
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(5 * 60);
@@ -39,6 +40,19 @@ pub(super) enum Every {
 }
 
 impl TransactionArgs {
+    /// Refuses an interval at which each transaction would time out first.
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        let timeout = self.transaction_timeout.unwrap_or(TIMEOUT_DEFAULT);
+        match self.commit_every {
+            Some(Every::Time(time)) if time >= timeout => {
+                let timeout = quantity::duration(timeout);
+                let message = format!("--commit-every must be shorter than the timeout, {timeout}");
+                Err(Failure::usage(message).hint("allow more with --transaction-timeout"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// `None` without any of the flags.
     pub(super) fn config(&self) -> Option<TransactionConfig> {
         let has_value = self.transactional_id.is_some()
@@ -75,5 +89,18 @@ mod tests {
                 .iter()
                 .all(|it| every(it).is_err())
         );
+    }
+
+    #[test]
+    fn an_interval_must_be_shorter_than_the_timeout() {
+        let args = |transaction_timeout| TransactionArgs {
+            transaction: false,
+            transactional_id: None,
+            transaction_timeout,
+            commit_every: Some(Every::Time(TIMEOUT_DEFAULT)),
+            abort: false,
+        };
+        assert!(args(None).check().is_err());
+        assert!(args(Some(2 * TIMEOUT_DEFAULT)).check().is_ok());
     }
 }

@@ -23,7 +23,8 @@ Examples:
 TRANSACTION is one of:
   open        its coordinator ends it, at its timeout at the latest
   hanging     no coordinator is going to end it: see `kcli txn abort --hanging`
-  unclaimed   no coordinator names it to this user. It counts as hanging 15 minutes after its last event";
+  unclaimed   no coordinator names it to this user. It counts as hanging 15 minutes after its last event,
+              if all coordinators are up and the user may describe all ids";
 
 /// Show who writes to partitions, and find hanging transactions.
 #[derive(Debug, Args)]

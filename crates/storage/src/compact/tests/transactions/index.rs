@@ -287,3 +287,86 @@ fn nothing_is_compacted_while_a_segment_is_missing_that_may_have_an_abort() {
     bench.clean();
     assert_eq!(bench.committed(), "k1@0");
 }
+
+#[test]
+fn a_damaged_marker_is_reported_instead_of_replayed() {
+    let bench = roomy();
+    bench.abort(1, "a1");
+    let marker_end = bench.log.lock().size_bytes();
+    // Far enough behind the marker that recovery checks no sum there.
+    (0..200).for_each(|_| bench.commit(2, "b1"));
+    bench.log.lock().flush().unwrap();
+    let path = &bench.paths(".log")[0];
+    let mut bytes = bench.disk.contents(path).unwrap();
+    // The low byte of the key's type: behind it are the value's length, six bytes of value, and the count of headers.
+    bytes[usize::try_from(marker_end).unwrap() - 9] ^= 1;
+    bench.disk.overwrite(path, &bytes);
+    let end = bench.log.lock().recovery_point();
+    let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
+    let opened = open(disk, clock, config, end, Shutdown::Killed);
+    assert!(matches!(opened, Err(Error::Corrupt { offset: 1, .. })));
+}
+
+#[test]
+fn an_abort_without_a_coordinator_epoch_is_found_after_a_kill() {
+    let mut bench = roomy();
+    bench.transact(1, "a1");
+    let marker = EndTxnMarker {
+        outcome: Outcome::Abort,
+        coordinator_epoch: -1,
+    };
+    let batch = marker.to_batch(ProducerId(1), ProducerEpoch(0), NOW_MS);
+    let batch = ValidatedBatch::new(&batch.unwrap().bytes).unwrap();
+    bench.log.lock().append_as_leader(&[batch], EPOCH).unwrap();
+    bench.reopen(Shutdown::Killed);
+    assert_eq!(bench.committed(), "");
+}
+
+#[test]
+fn a_segment_that_swallowed_another_without_its_index_is_doubted() {
+    let mut bench = roomy();
+    for _ in 0..2 {
+        bench.abort(1, "a1");
+        bench.seal();
+    }
+    bench.log.lock().close().unwrap();
+    let logs = bench.paths(".log");
+    let merged = [&logs[0], &logs[1]].map(|it| bench.disk.contents(it).unwrap());
+    bench.disk.overwrite(&logs[0], &merged.concat());
+    for path in [bench.paths("2.log"), bench.paths("2.txnindex")].concat() {
+        bench.disk.remove(&path).unwrap();
+    }
+    for path in bench.paths("known-segments") {
+        bench.disk.remove(&path).unwrap();
+    }
+    bench.reopen(Shutdown::Killed);
+    assert_eq!(bench.committed(), "");
+}
+
+#[test]
+fn a_scan_that_has_failed_is_not_repeated_for_a_minute() {
+    let mut bench = with_aborts();
+    bench.log.lock().close().unwrap();
+    bench.disk.remove(&bench.paths("known-aborts")[0]).unwrap();
+    let path = &bench.paths(".log")[1];
+    let sound = bench.disk.contents(path).unwrap();
+    bench.reopen(Shutdown::Killed);
+    let mut damaged = sound.clone();
+    damaged[16] = 9;
+    bench.disk.overwrite(path, &damaged);
+    let reader = bench.log.lock().reader();
+    let read = reader.read(0, 1, 1, true).unwrap();
+    let fails = || {
+        matches!(
+            reader.aborted_in(&read, &bench.log),
+            Err(ReadError::Storage(_))
+        )
+    };
+    assert!(fails());
+    bench.disk.overwrite(path, &sound);
+    let calls = bench.disk.calls();
+    assert!(fails());
+    assert_eq!(bench.disk.calls(), calls);
+    bench.advance_ms(60_000);
+    assert_eq!(bench.committed(), COMMITTED);
+}

@@ -1,0 +1,75 @@
+//! Which transactions `kcli` takes for hanging. It aborts those in one partition, whatever becomes of them in others.
+
+use std::fs;
+use std::io::Write as _;
+use std::path::Path;
+use std::process::{Child, Stdio};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use crate::cluster::Cluster;
+
+const ADMIN: &str = "--command-config dev/admin.properties";
+const PATIENCE: Duration = Duration::from_mins(1);
+
+/// Starts kcli, and types a line.
+fn typing(cluster: &Cluster, line: &str, typed: &str) -> Child {
+    let mut command = cluster.command(&format!("{ADMIN} {line}"));
+    let mut child = command.stdin(Stdio::piped()).spawn().expect("starts");
+    writeln!(child.stdin.as_mut().expect("piped"), "{typed}").expect("it reads");
+    child
+}
+
+/// What this user is told of the transaction in the topic, once there is an answer.
+fn verdict(cluster: &Cluster, user: &str) -> String {
+    let until = Instant::now() + PATIENCE;
+    loop {
+        let said = cluster.kcli(&format!("{user} txn producers t --open -o json"));
+        if said.status == 0
+            && let Some(verdict) = said.json()[0]["transaction"].as_str()
+        {
+            return verdict.to_owned();
+        }
+        assert!(Instant::now() < until, "{}", said.stderr);
+        sleep(Duration::from_millis(100));
+    }
+}
+
+pub(crate) fn unseen_coordinator(binary: &Path) {
+    let cluster = Cluster::new(2);
+    let start = cluster.start_line(binary);
+    cluster
+        .kcli(&format!("{start} --controllers 1 --secure"))
+        .ok();
+    let admin = |line: &str| cluster.kcli(&format!("{ADMIN} {line}")).ok();
+    admin("topic create t --replica-assignment 2");
+    let created = typing(&cluster, "user create ana --password-stdin", "her password");
+    assert!(created.wait_with_output().expect("ends").status.success());
+    admin("acl create ana read topic *");
+    let own = "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=ScramLoginModule required \
+               username=\"ana\" password=\"her password\";";
+    let admins = fs::read_to_string(cluster.path("dev/admin.properties")).expect("there");
+    let others = admins.lines().filter(|line| !line.starts_with("sasl."));
+    let hers: Vec<&str> = others.chain([own]).collect();
+    fs::write(cluster.path("ana.properties"), hers.join("\n")).expect("written");
+
+    // By its event's time it is older than any transaction may be.
+    let mut producer = typing(
+        &cluster,
+        "produce t --transaction --timestamp 2026-01-31",
+        "a",
+    );
+    assert_eq!(verdict(&cluster, ADMIN), "open");
+    producer.kill().expect("killed");
+    producer.wait().expect("ended");
+    assert_eq!(
+        verdict(&cluster, "--command-config ana.properties"),
+        "unclaimed"
+    );
+
+    // Only broker 1 has all that the coordinators have written.
+    for step in ["stop 2", "stop 1", "restart 2"] {
+        cluster.kcli(&format!("dev {step} --timeout 60s")).ok();
+    }
+    assert_eq!(verdict(&cluster, ADMIN), "unclaimed");
+}
