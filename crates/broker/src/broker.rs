@@ -382,6 +382,8 @@ async fn until_stopped<T>(stop: &CancellationToken, serving: impl Future<Output 
 fn close(state: &BrokerState, background: Option<&Background>) {
     let mut threads = background.map(Background::stop).unwrap_or_default();
     threads.extend(state.workers.stop());
+    threads.extend(state.client_workers.stop());
+    threads.extend(state.lister.stop());
     threads.extend(state.subscriptions.reader.stop());
     join(threads, &state.log_dirs);
     let high_watermark = |partition: &_| housekeeping::high_watermark(state, partition);

@@ -15,7 +15,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use events::{Code, Recorder};
 use metadata::MetadataImage;
-use storage::DirectorySize;
+use storage::DirStatus;
+use storage::disk::Space;
 use tokio::sync::Notify;
 use tracing::{info, warn};
 use types::NodeId;
@@ -64,9 +65,9 @@ impl DiskSpace {
     }
 
     /// Looks whether there is room again. To be asked while the disk is full.
-    pub(crate) fn look(&self, sizes: &[DirectorySize]) {
-        let mut online = sizes.iter().filter(|dir| dir.status.offline.is_none());
-        if online.all(has_room) {
+    pub(crate) fn look(&self, spaces: &[(DirStatus, Option<Space>)]) {
+        // Where it is not known, the next write will tell.
+        if spaces.iter().filter_map(|(_, space)| *space).all(has_room) {
             self.is_full.store(false, Ordering::Relaxed);
             info!(event = %Code::DiskUsable, "there is room on the disk again");
             self.tell();
@@ -94,15 +95,8 @@ impl DiskSpace {
     }
 }
 
-fn has_room(dir: &DirectorySize) -> bool {
-    let (Ok(total), Ok(usable)) = (
-        u64::try_from(dir.total_bytes),
-        u64::try_from(dir.usable_bytes),
-    ) else {
-        // That is not known: the next write will tell.
-        return true;
-    };
-    usable >= (total / ROOM_SHARE).clamp(ROOM_BYTES_MIN, ROOM_BYTES_MAX)
+fn has_room(space: Space) -> bool {
+    space.usable_bytes >= (space.total_bytes / ROOM_SHARE).clamp(ROOM_BYTES_MIN, ROOM_BYTES_MAX)
 }
 
 #[cfg(test)]
@@ -110,8 +104,6 @@ mod tests {
     use std::io;
     use std::path::PathBuf;
 
-    use storage::DirStatus;
-    use storage::disk::Space;
     use types::{DirectoryId, Uuid};
 
     use super::*;
@@ -123,21 +115,17 @@ mod tests {
         }
     }
 
-    fn size(usable_bytes: i64) -> DirectorySize {
-        size_of(1000 << 20, usable_bytes)
-    }
-
-    fn size_of(total_bytes: i64, usable_bytes: i64) -> DirectorySize {
-        DirectorySize {
-            status: DirStatus {
-                path: PathBuf::from("/data"),
-                directory_id: DirectoryId(Uuid::ONE),
-                offline: None,
-            },
-            total_bytes,
+    fn size(usable_bytes: u64) -> (DirStatus, Option<Space>) {
+        let status = DirStatus {
+            path: PathBuf::from("/data"),
+            directory_id: DirectoryId(Uuid::ONE),
+            offline: None,
+        };
+        let space = Space {
+            total_bytes: 1000 << 20,
             usable_bytes,
-            partitions: Vec::new(),
-        }
+        };
+        (status, Some(space))
     }
 
     #[test]
@@ -163,8 +151,11 @@ mod tests {
             .kept_bytes();
             assert!(kept_bytes > 0);
             // Some room is needed for the next records.
-            let [total, usable] = [total_bytes, kept_bytes * 2].map(u64::cast_signed);
-            assert!(!has_room(&size_of(total, usable)), "{total_bytes}");
+            let space = Space {
+                total_bytes,
+                usable_bytes: kept_bytes * 2,
+            };
+            assert!(!has_room(space), "{total_bytes}");
         }
     }
 }

@@ -44,6 +44,7 @@ mod state;
 mod subscriptions;
 #[cfg(test)]
 mod tests;
+mod topic_listings;
 mod transactions;
 mod troubled;
 mod unclaimed;

@@ -56,7 +56,8 @@ impl Metered {
             Arc::new(Self {
                 state: Arc::clone(state),
                 principal: connection.principal.clone(),
-                client_id: client_id.cloned(),
+                // A copy: a slice would keep the whole frame for as long as the request waits.
+                client_id: client_id.map(|id| Str::from(&**id)),
                 begun: state.clock.monotonic(),
                 worked_us: AtomicU64::new(0),
                 pause_ms: AtomicU64::new(0),

@@ -1,6 +1,7 @@
 //! The partitions of which this broker holds a replica.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
@@ -29,6 +30,8 @@ struct Tables {
 struct Topic {
     id: TopicId,
     replica_count: usize,
+    /// Above the index of every replica.
+    index_end: PartitionIndex,
     traffic: Arc<Traffic>,
 }
 
@@ -56,13 +59,11 @@ impl Partitions {
         all.skip(first).step_by(count).cloned().collect()
     }
 
-    /// Those of one topic, in no order.
-    pub(crate) fn of_topic(&self, topic: TopicId) -> Vec<Arc<Partition>> {
+    /// The indexes among which all replicas of that topic are.
+    pub(crate) fn indexes_of(&self, name: &str, id: TopicId) -> Range<PartitionIndex> {
         let tables = self.tables.read();
-        let all = tables.partitions.values();
-        all.filter(|partition| partition.topic_id() == topic)
-            .cloned()
-            .collect()
+        let topic = tables.topics.get(name).filter(|topic| topic.id == id);
+        0..topic.map_or(0, |topic| topic.index_end)
     }
 
     /// What all partitions have counted.
@@ -86,6 +87,7 @@ impl Partitions {
         let first = || Topic {
             id,
             replica_count: 0,
+            index_end: 0,
             traffic: Arc::clone(partition.traffic()),
         };
         let topic = tables.topics.entry(name).or_insert_with(first);
@@ -94,6 +96,7 @@ impl Partitions {
             *topic = first();
         }
         topic.replica_count += 1;
+        topic.index_end = topic.index_end.max(key.1.saturating_add(1));
         if tables.partitions.insert(key, partition).is_some() {
             debug_assert!(false, "partition {key:?} was here already");
         }

@@ -1,10 +1,10 @@
 //! A budget of record bytes in responses that are not yet sent.
 //!
 //! Slow readers cannot fill the memory: what they have not taken counts, and while the budget is used up
-//! every response gets one batch at most.
+//! every response is small.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use protocol::RecordSet;
@@ -12,11 +12,19 @@ use protocol::RecordSet;
 /// Fewer bytes than this are not worth counting.
 const SMALLEST_BYTES: usize = 16 * 1024;
 
+/// A response may always have this much, so that readers that have paused do not starve the others. The socket's send
+/// buffer takes it whole, and a client that has not read it does not ask for more.
+const ALLOWED_BYTES_MIN: usize = 256 * 1024;
+
+/// As many threads read from one disk. With nothing in use, a quarter is still more than `fetch.max.bytes`.
+const SHARE: usize = 4;
+
 /// The budget of one broker. Shared by all connections.
 #[derive(Debug)]
 pub(crate) struct ResponseBudget {
     limit_bytes: usize,
     used_bytes: AtomicUsize,
+    cut_short_count: AtomicU64,
 }
 
 impl ResponseBudget {
@@ -24,11 +32,26 @@ impl ResponseBudget {
         Arc::new(Self {
             limit_bytes,
             used_bytes: AtomicUsize::new(0),
+            cut_short_count: AtomicU64::new(0),
         })
     }
 
-    /// What is left.
-    pub(crate) fn left_bytes(&self) -> usize {
+    /// How large a response may become that is read now. Ask right before reading: others may have read meanwhile.
+    /// One response gets a quarter of what is left, so that those that are read at the same time fit together.
+    pub(crate) fn allowed_bytes(&self) -> usize {
+        (self.left_bytes() / SHARE).max(ALLOWED_BYTES_MIN)
+    }
+
+    /// A response has fewer records than it could have had.
+    pub(crate) fn on_cut_short(&self) {
+        self.cut_short_count.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn cut_short_count(&self) -> u64 {
+        self.cut_short_count.load(Ordering::Relaxed)
+    }
+
+    fn left_bytes(&self) -> usize {
         self.limit_bytes
             .saturating_sub(self.used_bytes.load(Ordering::Relaxed))
     }
@@ -88,9 +111,10 @@ mod tests {
     }
 
     #[test]
-    fn a_spent_budget_leaves_nothing() {
+    fn a_spent_budget_still_allows_a_small_response() {
         let budget = ResponseBudget::new(10);
         let _records = budget.charge(Bytes::from(vec![0; 60_000]));
         assert_eq!(budget.left_bytes(), 0);
+        assert_eq!(budget.allowed_bytes(), ALLOWED_BYTES_MIN);
     }
 }

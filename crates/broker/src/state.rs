@@ -37,14 +37,17 @@ use crate::recently_lost::RecentlyLost;
 use crate::replica::Replication;
 use crate::response_budget::ResponseBudget;
 use crate::subscriptions::Subscriptions;
+use crate::topic_listings::TopicListings;
 use crate::transactions::Transactions;
 use crate::troubled::Troubled;
 use crate::unclaimed::Unclaimed;
 use crate::usage::Usage;
 
-/// Threads for what may wait for the disk, and how many jobs may wait for them.
-const WORKER_THREADS_MAX: usize = 4;
-const WORKER_JOBS_MAX: usize = 4096;
+/// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
+const WORKER_THREADS_PER_DISK: usize = 4;
+const WORKER_THREADS_MAX: usize = 64;
+/// How many jobs may wait for them: one for each of 50,000 consumers that find the page cache empty after a reboot.
+const WORKER_JOBS_MAX: usize = 65_536;
 
 /// Record bytes in responses that clients have not taken yet.
 const UNSENT_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -91,7 +94,13 @@ pub(crate) struct BrokerState {
     pub(crate) partitions: Partitions,
     pub(crate) fetch_sessions: SessionCache,
     pub(crate) timers: Arc<Timers>,
+    /// For the broker's own work: followers that are behind, and coordinators that load. No client waits before them.
     pub(crate) workers: Arc<Workers>,
+    /// For reads and searches of clients.
+    pub(crate) client_workers: Workers,
+    /// For responses that list so many partitions that other clients would wait. One thread: the next finds them made.
+    pub(crate) lister: Workers,
+    pub(crate) topic_listings: TopicListings,
     pub(crate) sync_queues: SyncQueues,
     pub(crate) response_budget: Arc<ResponseBudget>,
     pub(crate) replication: Replication,
@@ -127,7 +136,9 @@ impl BrokerState {
         let lease = Arc::<Lease>::default();
         let events = Arc::<Recorder>::default();
         let disk_space = DiskSpace::new(options.config.node_id, Arc::clone(&events));
-        let workers = Arc::new(Workers::new("worker", WORKER_THREADS_MAX, WORKER_JOBS_MAX));
+        let threads_max = WORKER_THREADS_PER_DISK * options.log_dirs.directory_count();
+        let threads_max = threads_max.min(WORKER_THREADS_MAX);
+        let workers = Arc::new(Workers::new("worker", threads_max, WORKER_JOBS_MAX));
         let broker = Surroundings {
             clock: Arc::clone(&options.clock),
             images: Arc::clone(&images),
@@ -153,6 +164,9 @@ impl BrokerState {
             lease,
             images,
             workers,
+            lister: Workers::new("lister", 1, WORKER_JOBS_MAX),
+            topic_listings: TopicListings::default(),
+            client_workers: Workers::new("reader", threads_max, WORKER_JOBS_MAX),
             usage: Usage::new(&options.config.quotas),
             config: options.config,
             sync_queues: SyncQueues::new(&options.log_dirs, &options.clock),

@@ -363,17 +363,21 @@ impl Client {
         }
     }
 
-    /// Stores a new leader that a broker has named in a response (KIP-951). Returns `true` if the metadata did not
-    /// have it yet.
-    pub(crate) fn learn_leader(&self, hint: &Hint) -> bool {
-        let mut cluster = self.inner.cluster.write();
-        match cluster.with_leader(hint) {
-            Some(newer) => {
-                *cluster = Arc::new(newer);
-                true
-            }
-            None => false,
+    /// Stores the new leaders that a broker has named in a response (KIP-951). Returns the hints that were news.
+    pub(crate) fn learn_leaders<'h>(&self, hints: &'h [Hint]) -> Vec<&'h Hint> {
+        if hints.is_empty() {
+            return Vec::new();
         }
+        let mut cluster = self.inner.cluster.write();
+        // The first hint that is news copies what readers still hold, and the others change that copy.
+        let is_learnt = |hint: &&Hint| {
+            let is_news = cluster.is_news(hint);
+            if is_news {
+                Arc::make_mut(&mut cluster).learn(hint);
+            }
+            is_news
+        };
+        hints.iter().filter(is_learnt).collect()
     }
 
     /// A connection for requests to the controller. In KRaft any broker forwards them, so another broker serves if

@@ -4,7 +4,7 @@
 //! epoch never decreases, however outdated the broker that answered (KIP-320), except in a topic with another id:
 //! that topic was deleted and created again.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use types::{PartitionIndex, Uuid};
@@ -100,29 +100,47 @@ impl Cluster {
         self.topics.values().find(|topic| topic.id == *id)
     }
 
-    /// The metadata with another leader of one partition. `None` if the hint is not newer, or if the leader's address
-    /// is unknown.
-    #[must_use]
-    pub(crate) fn with_leader(&self, hint: &Hint) -> Option<Self> {
-        let topic = self.topics.get(&hint.topic)?;
-        let known = topic.partition(hint.partition)?;
-        let is_news = hint.leader >= 0 && hint.leader_epoch > known.leader_epoch;
+    /// The names of the topics with these ids. `names` says where to look first; for the others all topics are walked
+    /// once.
+    pub(crate) fn names_by_id<'n>(
+        &self,
+        ids: impl IntoIterator<Item = Uuid>,
+        names: impl IntoIterator<Item = &'n Arc<str>>,
+    ) -> HashMap<Uuid, Arc<str>> {
+        let mut missing: HashSet<Uuid> = ids.into_iter().filter(|id| !id.is_zero()).collect();
+        let mut found = HashMap::new();
+        let likely = names.into_iter().filter_map(|name| self.topics.get(name));
+        for topic in likely.chain(self.topics.values()) {
+            if missing.is_empty() {
+                break;
+            }
+            if missing.remove(&topic.id) {
+                found.insert(topic.id, Arc::clone(&topic.name));
+            }
+        }
+        found
+    }
+
+    /// Whether the hint is newer than the metadata, and the address of its leader is known.
+    pub(crate) fn is_news(&self, hint: &Hint) -> bool {
+        let topic = self.topics.get(&hint.topic);
+        let known = topic.and_then(|topic| topic.partition(hint.partition));
         let is_reachable = hint.broker.is_some() || self.brokers.contains_key(&hint.leader);
-        if !is_news || !is_reachable {
-            return None;
+        hint.leader >= 0
+            && is_reachable
+            && known.is_some_and(|known| hint.leader_epoch > known.leader_epoch)
+    }
+
+    /// Takes over the leader of a hint that [is news](Self::is_news).
+    pub(crate) fn learn(&mut self, hint: &Hint) {
+        let topic = self.topics.get_mut(&hint.topic).map(Arc::make_mut);
+        let place = topic.zip(usize::try_from(hint.partition).ok());
+        if let Some(partition) = place.and_then(|(topic, index)| topic.partitions.get_mut(index)) {
+            (partition.leader, partition.leader_epoch) = (hint.leader, hint.leader_epoch);
         }
-        let mut topic = Topic::clone(topic);
-        let index = usize::try_from(hint.partition).ok()?;
-        let partition = topic.partitions.get_mut(index)?;
-        (partition.leader, partition.leader_epoch) = (hint.leader, hint.leader_epoch);
-        let mut newer = self.clone();
-        newer
-            .topics
-            .insert(Arc::clone(&hint.topic), Arc::new(topic));
         if let Some(broker) = &hint.broker {
-            newer.brokers.insert(broker.id, broker.clone());
+            self.brokers.insert(broker.id, broker.clone());
         }
-        Some(newer)
     }
 
     /// The metadata after a response: its brokers replace the old ones, its topics are added or replaced, and the
@@ -213,12 +231,23 @@ mod tests {
             broker,
         };
         let now = topic(1, 1, 5);
-        assert!(now.with_leader(&hint(2, 6, None)).is_none());
-        assert!(now.with_leader(&hint(2, 5, Some(broker(2)))).is_none());
-        let moved = now.with_leader(&hint(2, 6, Some(broker(2))));
-        let moved = moved.expect("news");
+        assert!(!now.is_news(&hint(2, 6, None)));
+        assert!(!now.is_news(&hint(2, 5, Some(broker(2)))));
+        let (news, mut moved) = (hint(2, 6, Some(broker(2))), now.clone());
+        assert!(now.is_news(&news));
+        moved.learn(&news);
         assert_eq!((leader(&moved), moved.brokers.len()), (2, 1));
-        assert!(moved.with_leader(&hint(-1, 7, None)).is_none());
+        assert_eq!(leader(&now), 1);
+        assert!(!moved.is_news(&hint(-1, 7, None)));
+    }
+
+    #[test]
+    fn a_topic_is_found_by_its_id_with_or_without_a_guess_of_its_name() {
+        let ids = [1, 2].map(|id| Uuid::from_bytes([id; 16]));
+        for guess in [None, Some("t".into()), Some("other".into())] {
+            let found = topic(1, 1, 5).names_by_id(ids, &guess);
+            assert_eq!(found, HashMap::from([(ids[0], "t".into())]));
+        }
     }
 
     #[test]

@@ -375,6 +375,82 @@ async fn a_record_that_times_out_fails_with_the_last_error() {
     producer.close().await;
 }
 
+async fn without_acks(address: std::net::SocketAddr) -> Producer {
+    let client = Client::connect(config(address)).await.expect("connects");
+    let config = ProducerConfig {
+        acks: client::Acks::None,
+        is_idempotent: false,
+        ..ProducerConfig::default()
+    };
+    Producer::new(client, config).expect("starts")
+}
+
+/// At one batch a second it would take longer than a test may.
+#[tokio::test]
+async fn without_acks_each_batch_follows_the_one_before_at_once() {
+    let (listener, address) = listener().await;
+    let (arrived, mut batches) = tokio::sync::mpsc::channel(1000);
+    serve(
+        listener,
+        Arc::new(move |header, _body| match header.api_key {
+            ApiKey::ApiVersions => reply(header, &all_versions()),
+            ApiKey::Metadata => reply(header, &metadata(&[(1, address)], 1, 0)),
+            _ => arrived
+                .try_send(())
+                .ok()
+                .map(|()| protocol::Segments::default()),
+        }),
+    );
+    let producer = without_acks(address).await;
+    let record = Record {
+        topic: "t".into(),
+        value: Some(vec![0; 20_000].into()),
+        ..Record::default()
+    };
+    let mut deliveries = Vec::new();
+    for _ in 0..1000 {
+        deliveries.push(producer.send(&record).await.expect("taken"));
+    }
+    for delivery in deliveries {
+        delivery.wait().await.expect("sent");
+        batches.recv().await.expect("arrived");
+    }
+}
+
+/// The metadata would be refreshed for its age only after longer than a test may take.
+#[tokio::test]
+async fn without_acks_a_closed_connection_makes_the_producer_look_for_the_leader() {
+    let ((former, one), (next, two)) = (listener().await, listener().await);
+    let (refused, taken) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+    for (listener, leads) in [(former, false), (next, true)] {
+        let (refused, taken) = (Arc::clone(&refused), Arc::clone(&taken));
+        serve(
+            listener,
+            Arc::new(move |header, _body| match header.api_key {
+                ApiKey::ApiVersions => reply(header, &all_versions()),
+                ApiKey::Metadata => {
+                    let epoch = i32::from(refused.load(Ordering::Relaxed) > 0);
+                    reply(header, &metadata(&[(1, one), (2, two)], 1 + epoch, epoch))
+                }
+                _ => {
+                    if leads { &taken } else { &refused }.fetch_add(1, Ordering::Relaxed);
+                    leads.then(protocol::Segments::default)
+                }
+            }),
+        );
+    }
+    let producer = without_acks(one).await;
+    let record = Record {
+        topic: "t".into(),
+        ..Record::default()
+    };
+    while taken.load(Ordering::Relaxed) == 0 {
+        let delivery = producer.send(&record).await.expect("taken");
+        drop(delivery.wait().await);
+    }
+    assert!(refused.load(Ordering::Relaxed) > 0);
+}
+
 #[tokio::test]
 async fn a_dropped_producer_fails_all_waiting_deliveries() {
     let (listener, address) = listener().await;

@@ -46,8 +46,19 @@ pub struct Synonym {
 /// only if the topic sets it.
 #[must_use]
 pub fn topic(layers: &Layers<'_>, replication_factor: i32) -> Vec<Entry> {
+    some_of_topic(layers, replication_factor, |_| true)
+}
+
+/// As [`topic`], and works out only the keys whose name is wanted.
+#[must_use]
+pub fn some_of_topic(
+    layers: &Layers<'_>,
+    replication_factor: i32,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Vec<Entry> {
     let entry = |key| resource_entry(Scope::Topic, key, layers, replication_factor);
-    shown(Scope::Topic, layers).map(entry).collect()
+    let wanted = shown(Scope::Topic, layers).filter(|key| is_wanted(key.name()));
+    wanted.map(entry).collect()
 }
 
 /// Describes a group or a client metrics subscription.

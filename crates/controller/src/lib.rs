@@ -18,6 +18,7 @@ pub mod decide;
 mod error;
 mod exposure;
 mod founders;
+mod long_work;
 mod measured;
 mod quorum;
 mod restore;

@@ -175,7 +175,8 @@ fn join_refused(request: &JoinGroupRequest, error_code: i16) -> JoinGroupRespons
         error_code,
         generation_id: -1,
         protocol_name: None,
-        member_id: request.member_id.clone(),
+        // A copy: this is kept while the member waits, and a slice would keep its whole request.
+        member_id: (*request.member_id).into(),
         ..JoinGroupResponse::default()
     }
 }

@@ -261,8 +261,9 @@ impl Shard {
         }
         self.step(at, |shard, env| {
             shard.offsets.on_topics(delta, env);
+            let changed = consumer::ChangedTopics::of(delta);
             for (id, group) in shard.groups.iter_mut() {
-                consumer::on_topics(group, id, env, delta);
+                consumer::on_topics(group, id, env, &changed);
             }
         })
     }

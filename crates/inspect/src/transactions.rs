@@ -16,7 +16,8 @@ pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
 
 const STATE_TOPIC: &str = "__transaction_state";
 
-/// Only a rule for all transactional ids lets a user describe this one.
+/// No rule names this id, so a user who may describe it may describe ids in general. Rules for single ids may still hide
+/// them.
 const UNUSED_ID: &str = "~ any transactional id";
 
 /// A producer in one partition.

@@ -2,7 +2,7 @@
 
 use prost::Message;
 
-use crate::{MetadataImage, snapshot};
+use crate::{MetadataImage, snapshot_records};
 
 /// A hash of everything in the image except its offset. Equal images have equal hashes on every node, build and
 /// platform, however they came about; different images have different hashes, with one exception in 2^64. It guards
@@ -13,7 +13,7 @@ use crate::{MetadataImage, snapshot};
 pub fn content_hash(image: &MetadataImage) -> u64 {
     let mut hash = Fnv::new();
     let mut buffer = Vec::new();
-    for record in snapshot(image) {
+    for record in snapshot_records(image) {
         buffer.clear();
         // A Vec grows as needed, so encoding into it cannot fail; the length keeps records apart.
         let encoded = record.encode_length_delimited(&mut buffer);

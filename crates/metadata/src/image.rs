@@ -1,8 +1,10 @@
 //! The immutable image of the cluster at one metadata offset.
 
+use std::ops::Bound;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 use security::acl::Acls;
 use security::quota::Quotas;
 use security::sasl::Hash;
@@ -10,6 +12,7 @@ use security::sasl::scram::Credential;
 use security::token::{Fingerprint, Token};
 use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
+use crate::index::{Index, Key};
 use crate::{
     BrokerRegistration, ConfigResource, Configs, PartitionRegistration, ResourceKind, TopicImage,
 };
@@ -29,6 +32,28 @@ pub struct ActiveController {
     pub epoch: i32,
 }
 
+/// A partition of an image, with its topic.
+type Found<'a> = (
+    &'a TopicImage,
+    PartitionIndex,
+    &'a Arc<PartitionRegistration>,
+);
+
+/// The names of an image's topics. Shares its memory with the image, and keeps no partitions.
+#[derive(Clone, Debug, Default)]
+pub struct TopicNames(OrdMap<Arc<str>, TopicId>);
+
+impl TopicNames {
+    /// The names that have come (`true`) or gone (`false`) since. Costs what differs, if these grew out of those.
+    pub fn since<'a>(&'a self, older: &'a Self) -> impl Iterator<Item = (&'a Arc<str>, bool)> {
+        older.0.diff(&self.0).filter_map(|item| match item {
+            DiffItem::Add(name, _) => Some((name, true)),
+            DiffItem::Remove(name, _) => Some((name, false)),
+            DiffItem::Update { .. } => None,
+        })
+    }
+}
+
 /// Everything the cluster has decided up to [`MetadataImage::offset`].
 ///
 /// Immutable and shared freely between threads. A clone costs a few reference counts, whatever the
@@ -45,6 +70,7 @@ pub struct MetadataImage {
     /// Only topics whose name contains a dot or an underscore, by the name with all dots as underscores.
     pub(crate) topic_collisions: OrdMap<Arc<str>, Arc<str>>,
     pub(crate) partition_count: usize,
+    pub(crate) index: Index,
     pub(crate) configs: OrdMap<ResourceKind, OrdMap<Arc<str>, Configs>>,
     pub(crate) features: OrdMap<Arc<str>, i16>,
     pub(crate) next_producer_id: i64,
@@ -68,6 +94,7 @@ impl Default for MetadataImage {
             topic_ids: OrdMap::new(),
             topic_collisions: OrdMap::new(),
             partition_count: 0,
+            index: Index::default(),
             configs: OrdMap::new(),
             features: OrdMap::new(),
             next_producer_id: 0,
@@ -119,6 +146,38 @@ impl MetadataImage {
         self.topic_ids
             .values()
             .filter_map(|topic_id| self.topics.get(topic_id))
+    }
+
+    /// The topics from that name on, in the order of their names.
+    pub fn topics_from(&self, name: &str) -> impl Iterator<Item = &TopicImage> {
+        let from = (Bound::Included(Arc::<str>::from(name)), Bound::Unbounded);
+        let ids = self.topic_ids.range::<_, Arc<str>>(from);
+        ids.filter_map(|(_, topic_id)| self.topics.get(topic_id))
+    }
+
+    /// The names of all topics, to be compared with those of a later image.
+    #[must_use]
+    pub fn topic_names(&self) -> TopicNames {
+        TopicNames(self.topic_ids.clone())
+    }
+
+    /// The partitions that have this broker among their replicas, by topic id and index. Looks at no others.
+    pub fn partitions_of(&self, broker: NodeId) -> impl Iterator<Item = Found<'_>> {
+        self.find(self.index.of_replica(broker))
+    }
+
+    /// The partitions without a leader, by topic id and index. Looks at no others.
+    pub fn offline_partitions(&self) -> impl Iterator<Item = Found<'_>> {
+        self.find(self.index.offline().iter().copied())
+    }
+
+    fn find(&self, keys: impl Iterator<Item = Key>) -> impl Iterator<Item = Found<'_>> {
+        let mut last: Option<&TopicImage> = None;
+        keys.filter_map(move |(topic_id, index)| {
+            last = last.filter(|topic| topic.id == topic_id);
+            last = last.or_else(|| self.topics.get(&topic_id));
+            Some((last?, index, last?.partition(index)?))
+        })
     }
 
     /// The topic of that name.
@@ -211,19 +270,19 @@ impl MetadataImage {
     #[must_use]
     pub fn can_spare(&self, id: NodeId) -> bool {
         let own = self.broker(id);
-        let mut partitions = self.topics().flat_map(|topic| topic.partitions());
-        partitions.all(|(_, partition)| match partition.leader {
-            Some(leader) if leader == id => {
-                let mut others = partition.isr.iter().filter(|node| **node != id);
-                others.any(|node| self.is_replica_live(partition, *node))
-            }
-            Some(_) => true,
-            None => {
-                let is_complete = partition.isr.contains(&id) || partition.elr.contains(&id);
-                let directory = partition.directory_of(id);
-                !is_complete || !own.is_some_and(|broker| broker.has_online(directory))
-            }
-        })
+        self.partitions_of(id)
+            .all(|(_, _, partition)| match partition.leader {
+                Some(leader) if leader == id => {
+                    let mut others = partition.isr.iter().filter(|node| **node != id);
+                    others.any(|node| self.is_replica_live(partition, *node))
+                }
+                Some(_) => true,
+                None => {
+                    let is_complete = partition.isr.contains(&id) || partition.elr.contains(&id);
+                    let directory = partition.directory_of(id);
+                    !is_complete || !own.is_some_and(|broker| broker.has_online(directory))
+                }
+            })
     }
 
     /// Whether an operator has asked to drain that broker: it should lead no partition that another broker can lead,

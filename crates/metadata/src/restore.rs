@@ -71,6 +71,10 @@ pub fn restored(
             partitions: partitions.collect::<Result<_, Exhausted>>()?,
             ..topic.clone()
         };
+        for (index, partition) in topic.partitions() {
+            let before = backup.partition(*id, index).map(Arc::as_ref);
+            image.index.on_change((*id, index), before, Some(partition));
+        }
         image.topics.insert(*id, topic);
     }
     Ok(image)
@@ -174,18 +178,16 @@ impl MetadataImage {
         loss: Loss,
     ) -> Vec<(&TopicImage, PartitionIndex, PartitionRegistration)> {
         let mut changed = Vec::new();
-        for topic in self.topics() {
-            for (index, partition) in topic.partitions() {
-                let is_only = partition.replicas == [broker];
-                let is_candidate = partition.last_known_elr.contains(&broker)
-                    || is_only && loss == Loss::Everything;
-                if partition.awaits_logs() && is_candidate {
-                    let mut next = (**partition).clone();
-                    next.last_known_elr.retain(|node| *node != broker);
-                    // Names the one that had the records.
-                    next.last_known_elr.extend(is_only.then_some(broker));
-                    changed.push((topic, index, next));
-                }
+        for (topic, index, partition) in self.offline_partitions() {
+            let is_only = partition.replicas == [broker];
+            let is_candidate =
+                partition.last_known_elr.contains(&broker) || is_only && loss == Loss::Everything;
+            if partition.awaits_logs() && is_candidate {
+                let mut next = (**partition).clone();
+                next.last_known_elr.retain(|node| *node != broker);
+                // Names the one that had the records.
+                next.last_known_elr.extend(is_only.then_some(broker));
+                changed.push((topic, index, next));
             }
         }
         changed

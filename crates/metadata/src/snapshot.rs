@@ -19,7 +19,20 @@ const BEFORE_TOPICS: [ResourceKind; 3] = [
 /// order is fixed, so equal images give equal lists.
 #[must_use]
 pub fn snapshot(image: &MetadataImage) -> Vec<MetadataRecord> {
-    let mut records = Vec::with_capacity(image.topic_count() + image.partition_count() + 64);
+    snapshot_records(image).collect()
+}
+
+/// The same one by one. All at once, those of a million partitions take half a gigabyte.
+pub fn snapshot_records(image: &MetadataImage) -> impl Iterator<Item = MetadataRecord> {
+    let topics = image.topics().flat_map(topic_records);
+    before_topics(image)
+        .into_iter()
+        .chain(topics)
+        .chain(after_topics(image))
+}
+
+fn before_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
+    let mut records = Vec::new();
     push_cluster(image, &mut records);
     for broker in image.brokers() {
         records.push(register_broker(broker).into());
@@ -29,9 +42,11 @@ pub fn snapshot(image: &MetadataImage) -> Vec<MetadataRecord> {
     for kind in BEFORE_TOPICS {
         push_configs(image, kind, &mut records);
     }
-    for topic in image.topics() {
-        push_topic(topic, &mut records);
-    }
+    records
+}
+
+fn after_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
+    let mut records = Vec::new();
     push_configs(image, ResourceKind::Topic, &mut records);
     records.extend(image.acls().iter().map(|acl| v1::Acl::from(acl).into()));
     for (user, hash, credential) in image.scram_credentials() {
@@ -105,16 +120,15 @@ fn register_broker(broker: &BrokerRegistration) -> v1::RegisterBroker {
     }
 }
 
-fn push_topic(topic: &TopicImage, records: &mut Vec<MetadataRecord>) {
+fn topic_records(topic: &TopicImage) -> impl Iterator<Item = MetadataRecord> {
     let header = v1::Topic {
         name: topic.name().to_string(),
         topic_id: id_bytes(topic.id().0),
         created_at_level: topic.created_at_level(),
     };
-    records.push(header.into());
-    for (index, partition) in topic.partitions() {
-        records.push(partition_record(topic.id(), index, partition).into());
-    }
+    let partitions = topic.partitions();
+    let partitions = partitions.map(|(index, it)| partition_record(topic.id(), index, it).into());
+    std::iter::once(header.into()).chain(partitions)
 }
 
 /// The record that creates a partition as it stands.

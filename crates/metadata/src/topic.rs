@@ -1,5 +1,6 @@
 //! Topics and their partitions.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use imbl::Vector;
@@ -12,6 +13,13 @@ pub struct TopicImage {
     pub(crate) name: Arc<str>,
     pub(crate) created_at_level: i32,
     pub(crate) partitions: Vector<Arc<PartitionRegistration>>,
+    /// See [`TopicImage::placement`]: the sum of [`placement_of`] over all partitions.
+    pub(crate) placement: u64,
+}
+
+/// A hash of where one partition has its replicas.
+pub(crate) fn placement_of(index: PartitionIndex, replicas: &[NodeId]) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one((index, replicas))
 }
 
 impl TopicImage {
@@ -21,6 +29,7 @@ impl TopicImage {
             name,
             created_at_level,
             partitions: Vector::new(),
+            placement: 0,
         }
     }
 
@@ -46,6 +55,19 @@ impl TopicImage {
     #[must_use]
     pub fn partition_count(&self) -> usize {
         self.partitions.len()
+    }
+
+    /// A number that changes when partitions are added or get other replicas, and not with leaders or ISRs. It may
+    /// differ between builds: only to be compared within one process.
+    #[must_use]
+    pub const fn placement(&self) -> u64 {
+        self.placement
+    }
+
+    /// Whether the two are known to be equal without a look at their partitions, as one is a clone of the other.
+    #[must_use]
+    pub fn is_clone_of(&self, other: &Self) -> bool {
+        self.id == other.id && self.partitions.ptr_eq(&other.partitions)
     }
 
     /// The partition of that index; `None` for a negative one as well.

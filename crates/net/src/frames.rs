@@ -95,9 +95,12 @@ impl FrameReader {
         Ok(Some(frame))
     }
 
-    /// Whether bytes of an incomplete frame are in the buffer.
+    /// Whether the next frame has begun and is not complete.
     pub(crate) fn has_partial_frame(&self) -> bool {
-        !self.buffer.is_empty()
+        match self.announced() {
+            Ok(Some(length)) => self.buffer.len() < LENGTH_BYTES + length,
+            Ok(None) | Err(_) => !self.buffer.is_empty(),
+        }
     }
 
     /// The bytes in the buffer, by which other protocols are recognised.

@@ -10,7 +10,7 @@
 //! ready until then. Replicas that are far behind get their records on a lane of their own, read from disk for one
 //! partition after the other.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use types::{LeaderEpoch, Offset};
@@ -208,6 +208,8 @@ pub struct Sender<P, R> {
     idle_due: Option<Duration>,
     /// Partitions to be opened again, and when.
     to_reopen: BTreeMap<PartitionKey, (Duration, P)>,
+    /// The same by time. A follower with a full disk has all its partitions here, and each turn asks for the first.
+    reopenings: BTreeSet<(Duration, PartitionKey)>,
     /// How often in a row that was needed, until something is acknowledged.
     failures: BTreeMap<PartitionKey, u32>,
     /// Record bytes, since the connection began.
@@ -234,6 +236,7 @@ impl<P: Clone, R> Sender<P, R> {
             idle: Vec::new(),
             idle_due: None,
             to_reopen: BTreeMap::new(),
+            reopenings: BTreeSet::new(),
             failures: BTreeMap::new(),
             sent_bytes: 0,
             consumed_bytes: 0,
@@ -257,7 +260,7 @@ impl<P: Clone, R> Sender<P, R> {
     /// When to look again.
     #[must_use]
     pub fn next_deadline(&self, now: Duration) -> Option<Duration> {
-        let to_reopen = self.to_reopen.values().map(|(at, _)| *at);
+        let to_reopen = self.reopenings.first().map(|(at, _)| *at).into_iter();
         next_look(to_reopen.chain(self.held_back_until), self.idle_due, now)
     }
 
@@ -314,8 +317,14 @@ impl<P: Clone, R> Sender<P, R> {
             }
             self.close(led, handle);
         }
-        self.to_reopen.remove(&key);
+        self.take_to_reopen(key);
         self.open(led, partition);
+    }
+
+    fn take_to_reopen(&mut self, key: PartitionKey) -> Option<P> {
+        let (at, partition) = self.to_reopen.remove(&key)?;
+        self.reopenings.remove(&(at, key));
+        Some(partition)
     }
 
     fn open(&mut self, led: &mut impl LedPartitions<Partition = P, Records = R>, partition: P) {
@@ -375,7 +384,9 @@ impl<P: Clone, R> Sender<P, R> {
             let pause = pause.saturating_mul(1 << (*failures).min(DOUBLINGS_MAX));
             *failures = failures.saturating_add(1);
             let at = now + pause.min(PAUSE_MAX);
+            self.take_to_reopen(key);
             self.to_reopen.insert(key, (at, partition));
+            self.reopenings.insert((at, key));
         }
     }
 
@@ -464,9 +475,10 @@ impl<P: Clone, R> Sender<P, R> {
         led: &mut impl LedPartitions<Partition = P, Records = R>,
         now: Duration,
     ) {
-        if !self.to_reopen.is_empty() {
-            let due = self.to_reopen.extract_if(.., |_, (at, _)| *at <= now);
-            for (_, (_, partition)) in due.collect::<Vec<_>>() {
+        let due = self.reopenings.iter().take_while(|(at, _)| *at <= now);
+        // In the order of their names, as when they were first opened.
+        for key in due.map(|(_, key)| *key).collect::<BTreeSet<_>>() {
+            if let Some(partition) = self.take_to_reopen(key) {
                 self.on_touched(led, partition);
             }
         }

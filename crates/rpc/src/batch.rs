@@ -10,8 +10,17 @@ use prost::{DecodeError, Message};
 
 /// Encodes records as the bytes of one entry. Without records there are no bytes.
 #[must_use]
-pub fn encode(records: Vec<MetadataRecord>) -> Bytes {
-    RecordBatch { records }.encode_to_vec().into()
+pub fn encode(records: impl IntoIterator<Item = MetadataRecord>) -> Bytes {
+    let (mut bytes, mut one) = (Vec::new(), RecordBatch::default());
+    for record in records {
+        one.records.push(record);
+        // A `Vec` grows as needed.
+        let encoded = one.encode(&mut bytes);
+        debug_assert!(encoded.is_ok());
+        one.records.clear();
+    }
+    bytes.shrink_to_fit();
+    bytes.into()
 }
 
 /// The size of a record in a batch, in bytes.

@@ -87,6 +87,11 @@ fn guarded(resource_type: i8) -> (acl::ResourceKind, ErrorCode) {
     }
 }
 
+fn is_wanted(resource: &DescribeConfigsResource, key: &str) -> bool {
+    let wanted = resource.configuration_keys.as_deref().unwrap_or_default();
+    wanted.is_empty() || wanted.iter().any(|name| **name == *key)
+}
+
 type Refusal = (ErrorCode, String);
 
 /// Describes resources for one request.
@@ -104,10 +109,9 @@ impl Describer<'_> {
             Ok(entries) => (ErrorCode::None, String::new(), entries),
             Err((code, message)) => (code, message, Vec::new()),
         };
-        let wanted = resource.configuration_keys.as_deref().unwrap_or_default();
-        let is_wanted =
-            |entry: &Entry| wanted.is_empty() || wanted.iter().any(|name| **name == *entry.name);
-        let configs = entries.into_iter().filter(is_wanted);
+        let configs = entries
+            .into_iter()
+            .filter(|entry| is_wanted(resource, &entry.name));
         DescribeConfigsResult {
             error_code: code.to_wire(),
             error_message: Some(message.into()),
@@ -120,7 +124,7 @@ impl Describer<'_> {
     fn entries(&self, resource: &DescribeConfigsResource) -> Result<Vec<Entry>, Refusal> {
         let name = &*resource.resource_name;
         match ResourceKind::from_wire(resource.resource_type) {
-            Some(ResourceKind::Topic) => self.topic(name),
+            Some(ResourceKind::Topic) => self.topic(resource),
             Some(ResourceKind::Broker) if name.is_empty() => Ok(self.all_brokers()),
             Some(ResourceKind::Broker) => {
                 check_broker_id(self.node_id, name, " or empty string,")?;
@@ -146,7 +150,8 @@ impl Describer<'_> {
         }
     }
 
-    fn topic(&self, name: &str) -> Result<Vec<Entry>, Refusal> {
+    fn topic(&self, resource: &DescribeConfigsResource) -> Result<Vec<Entry>, Refusal> {
+        let name = &*resource.resource_name;
         if let Some(problem) = name_problem(name) {
             return Err((ErrorCode::InvalidTopicException, problem));
         }
@@ -155,7 +160,7 @@ impl Describer<'_> {
         };
         let factor = i32::try_from(topic.replication_factor()).unwrap_or(i32::MAX);
         Ok(self.with_layers(ResourceKind::Topic, name, |layers| {
-            describe::topic(layers, factor)
+            describe::some_of_topic(layers, factor, |key| is_wanted(resource, key))
         }))
     }
 

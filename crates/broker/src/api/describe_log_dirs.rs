@@ -22,7 +22,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeLogDirsRequest) -> Reply {
         return ctx.respond(&refusal(ErrorCode::ClusterAuthorizationFailed));
     }
     let state = Arc::clone(ctx.state);
-    let described = ctx.state.workers.run(move || {
+    let described = ctx.state.client_workers.run_if_wanted(move |_| {
         let committed = |it: &TopicPartition| {
             let partition = state.partitions.get_by_name(&it.topic, it.partition)?;
             Some(partition.high_watermark())

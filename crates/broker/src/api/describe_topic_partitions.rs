@@ -48,7 +48,7 @@ fn response(
         _ => 0,
     };
     if request.topics.is_empty() {
-        let topics = view.image.topics().filter(|topic| &**topic.name() >= from);
+        let topics = view.image.topics_from(from);
         for topic in topics.filter(|topic| view.may_see(topic.name())) {
             let name = topic.name();
             if page.is_over(name) || page.add(topic, first_index(name)) {

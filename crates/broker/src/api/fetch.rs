@@ -76,11 +76,10 @@ fn terms(ctx: &Ctx<'_>, request: &FetchRequest) -> Terms {
     Terms {
         version: ctx.version(),
         is_committed_only: request.isolation_level == 1,
-        max_bytes: max_bytes
-            .min(ctx.state.response_budget.left_bytes())
-            .min(ctx.metered.map_or(usize::MAX, |it| it.fetch_bytes_max())),
+        max_bytes: max_bytes.min(ctx.metered.map_or(usize::MAX, |it| it.fetch_bytes_max())),
         may_follow: ctx.version() >= FIRST_VERSION_WITH_RACK,
-        rack: (is_by_rack && !request.rack_id.is_empty()).then(|| request.rack_id.clone()),
+        // A copy: a slice would keep the connection's read buffer for as long as the fetch waits.
+        rack: (is_by_rack && !request.rack_id.is_empty()).then(|| (*request.rack_id).into()),
         asker: ctx
             .state
             .config

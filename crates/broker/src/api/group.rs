@@ -83,6 +83,23 @@ fn respond_to<M: Message>(
     }
 }
 
+/// As [`respond`], for a request that waits for the group's other members. The group copies what it keeps of it.
+fn respond_after_others<M: Message>(
+    ctx: &Ctx<'_>,
+    request: &Request,
+    finish: impl FnOnce(Answer) -> Option<M> + Send + 'static,
+) -> Reply {
+    /// The refusal that is kept ready, and the channel for the answer.
+    const HELD_BYTES: usize = 1024;
+    match respond(ctx, request, finish) {
+        Reply::Later(answer) => Reply::Waiting {
+            held_bytes: HELD_BYTES,
+            answer,
+        },
+        reply => reply,
+    }
+}
+
 /// Groups in one request. A name of a few bytes becomes an answer of a few hundred.
 const GROUPS_MAX: usize = 100_000;
 

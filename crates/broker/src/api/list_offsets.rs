@@ -105,8 +105,9 @@ enum Sought {
 }
 
 fn search(ctx: &Ctx<'_>, mut response: ListOffsetsResponse, searches: Vec<Search>) -> Reply {
-    let found = ctx.state.workers.run(move || {
-        let answers = searches.iter().map(|search| (search.place, search.run()));
+    let found = ctx.state.client_workers.run_if_wanted(move |is_wanted| {
+        let wanted = searches.iter().take_while(|_| is_wanted());
+        let answers = wanted.map(|search| (search.place, search.run()));
         answers.collect::<Vec<_>>()
     });
     let Ok(found) = found else {

@@ -4,23 +4,31 @@
 //! the answer says "unknown" and the client asks again. Where the leader's process seems to have died a
 //! moment ago, the answer waits for the controller's word (see [`crate::recently_lost`]).
 
+mod encoded;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::{MetadataImage, TopicImage};
-use net::server::Reply;
-use protocol::Str;
+use net::server::{Answer, Reply};
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
 };
+use protocol::{EncodeError, Str};
 use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use tracing::error;
 use types::{ErrorCode, NodeId, TopicId, Uuid};
 
 use super::view::{View, is_internal, missing, name_problem, numbers, operations};
-use super::{Ctx, auto_create};
+use super::{Ctx, Responder, auto_create};
 use crate::access::Asker;
 use crate::state::BrokerState;
+use crate::topic_listings::{Form, OfImage};
+use encoded::{Entry, Response};
+
+/// A response with more partitions is made on another thread: each takes up to a microsecond.
+const FEW_PARTITIONS_MAX: usize = 2000;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
     let version = ctx.version();
@@ -34,24 +42,34 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
         turn: turn(ctx),
         asker: Asker::of(ctx.connection),
     };
-    let answer = asked.answer(ctx.state);
-    if asked.creates_topics(ctx.state) {
-        auto_create::start(ctx, creatable(&answer));
+    let (state, responder) = (ctx.state, ctx.responder());
+    if asked.creates_topics(state) {
+        auto_create::start(ctx, asked.creatable(state));
     }
-    if ctx.state.recently_lost.may_answer_at_once(ctx.connection)
-        || !asked.is_about_others(ctx.state)
-    {
-        return ctx.respond(&answer);
+    let waits =
+        !state.recently_lost.may_answer_at_once(ctx.connection) && asked.is_about_others(state);
+    let is_small = asked.is_small(&state.image());
+    if is_small && !waits {
+        let answer = asked.answer(state, &responder);
+        return answer.map_or(Reply::Close("response cannot be encoded"), Reply::Now);
     }
-    let state = Arc::clone(ctx.state);
-    ctx.respond_later(async move {
-        let leaders = |image: &MetadataImage| asked.leaders(image);
-        state
-            .recently_lost
-            .wait_for_leaders(&state.images, &*state.clock, leaders)
-            .await;
-        asked.answer(&state)
-    })
+    let state = Arc::clone(state);
+    Reply::Later(Box::pin(async move {
+        if waits {
+            let leaders = |image: &MetadataImage| asked.leaders(image);
+            let lost = &state.recently_lost;
+            lost.wait_for_leaders(&state.images, &*state.clock, leaders)
+                .await;
+        }
+        if is_small {
+            return asked.answer(&state, &responder);
+        }
+        let own = Arc::clone(&state);
+        let listed = state
+            .lister
+            .run_if_wanted(move |_| asked.answer(&own, &responder));
+        listed.ok()?.await.ok()?
+    }))
 }
 
 /// A question, and who asks.
@@ -65,20 +83,52 @@ struct Asked {
 }
 
 impl Asked {
-    fn answer(&self, state: &BrokerState) -> MetadataResponse {
-        let image = state.image();
-        let view = View {
-            image: &image,
-            listener: &self.listener,
-            guard: self.asker.guard(state, &image),
-        };
+    fn answer(&self, state: &BrokerState, responder: &Responder) -> Option<Answer> {
+        let image = Arc::clone(&state.image());
+        let view = self.view(state, &image);
         let now = state.clock.monotonic();
         let lingers = |broker| state.recently_lost.lingers(broker, now);
-        let mut answer = response(view, &self.request, self.version, self.turn, &lingers);
+        let listing = Listing {
+            view,
+            kept: state.topic_listings.of(&image),
+            listener: &self.listener,
+            version: self.version,
+            includes_operations: self.request.include_topic_authorized_operations,
+        };
+        let response = listing.response(&self.request, self.turn, &lingers);
+        let mut response = response
+            .inspect_err(|error| error!(%error, "a topic cannot be encoded"))
+            .ok()?;
         if self.creates_topics(state) && !view.guard.is_open() {
-            refuse_creation(view.guard, &mut answer);
+            refuse_creation(view.guard, &mut response);
         }
-        answer
+        responder.encode(&response)
+    }
+
+    fn view<'a>(&'a self, state: &'a BrokerState, image: &'a MetadataImage) -> View<'a> {
+        View {
+            image,
+            listener: &self.listener,
+            guard: self.asker.guard(state, image),
+        }
+    }
+
+    fn creatable(&self, state: &BrokerState) -> Vec<Str> {
+        let image = state.image();
+        creatable(self.view(state, &image), &self.request)
+    }
+
+    fn is_small(&self, image: &MetadataImage) -> bool {
+        let count = match self.request.topics.as_deref() {
+            None => image.partition_count(),
+            Some([]) if self.version == 0 => image.partition_count(),
+            Some(_) => self
+                .topics(image)
+                .iter()
+                .map(|it| it.partition_count())
+                .sum(),
+        };
+        count <= FEW_PARTITIONS_MAX
     }
 
     fn creates_topics(&self, state: &BrokerState) -> bool {
@@ -142,70 +192,68 @@ fn refusal(topics: Vec<MetadataRequestTopic>) -> MetadataResponse {
     }
 }
 
-fn response(
-    view: View<'_>,
-    request: &MetadataRequest,
-    version: i16,
-    turn: usize,
-    lingers: &dyn Fn(NodeId) -> bool,
-) -> MetadataResponse {
-    let brokers = view
-        .brokers_and(lingers)
-        .map(|(broker, address)| MetadataResponseBroker {
-            node_id: broker.id.0,
-            host: address.host,
-            port: address.port,
-            rack: address.rack.filter(|_| version >= 1),
-        });
-    let listing = Listing {
-        view,
-        version,
-        includes_operations: request.include_topic_authorized_operations,
-    };
-    let cluster_operations =
-        operations::with_cluster(request.include_cluster_authorized_operations, view.guard);
-    MetadataResponse {
-        brokers: brokers.collect(),
-        cluster_id: view.image.cluster_id().map(Str::from),
-        controller_id: view.some_broker(turn).0,
-        topics: listing.topics(request.topics.as_deref()),
-        cluster_authorized_operations: cluster_operations,
-        ..MetadataResponse::default()
-    }
-}
-
 /// Lists topics for one version of the API.
 struct Listing<'a> {
     view: View<'a>,
+    kept: OfImage<'a>,
+    listener: &'a Arc<str>,
     version: i16,
     includes_operations: bool,
 }
 
+type Entries = Result<Vec<Entry>, EncodeError>;
+
 impl Listing<'_> {
+    fn response(
+        &self,
+        request: &MetadataRequest,
+        turn: usize,
+        lingers: &dyn Fn(NodeId) -> bool,
+    ) -> Result<Response, EncodeError> {
+        let view = self.view;
+        let brokers = view
+            .brokers_and(lingers)
+            .map(|(broker, address)| MetadataResponseBroker {
+                node_id: broker.id.0,
+                host: address.host,
+                port: address.port,
+                rack: address.rack.filter(|_| self.version >= 1),
+            });
+        let cluster_operations =
+            operations::with_cluster(request.include_cluster_authorized_operations, view.guard);
+        let cluster = MetadataResponse {
+            brokers: brokers.collect(),
+            cluster_id: view.image.cluster_id().map(Str::from),
+            controller_id: view.some_broker(turn).0,
+            cluster_authorized_operations: cluster_operations,
+            ..MetadataResponse::default()
+        };
+        let topics = self.topics(request.topics.as_deref())?;
+        Ok(Response { cluster, topics })
+    }
+
     /// An empty list asks for nothing, except in version 0, which could not say "all" otherwise.
-    fn topics(&self, wanted: Option<&[MetadataRequestTopic]>) -> Vec<MetadataResponseTopic> {
+    fn topics(&self, wanted: Option<&[MetadataRequestTopic]>) -> Entries {
         match wanted {
             None => self.all(),
             Some([]) if self.version == 0 => self.all(),
-            Some(wanted) if wanted.iter().any(|topic| !topic.topic_id.is_zero()) => {
-                self.by_ids(wanted)
-            }
+            Some(wanted) if has_ids(wanted) => self.by_ids(wanted),
             Some(wanted) => self.by_names(wanted),
         }
     }
 
-    fn all(&self) -> Vec<MetadataResponseTopic> {
+    fn all(&self) -> Entries {
         let topics = self.view.image.topics();
         let visible = topics.filter(|topic| self.view.may_see(topic.name()));
-        visible.map(|topic| self.topic(topic)).collect()
+        visible.map(|topic| self.listed(topic)).collect()
     }
 
     /// As soon as one id is given, names count for nothing.
-    fn by_ids(&self, wanted: &[MetadataRequestTopic]) -> Vec<MetadataResponseTopic> {
+    fn by_ids(&self, wanted: &[MetadataRequestTopic]) -> Entries {
         let ids: BTreeSet<Uuid> = wanted.iter().map(|topic| topic.topic_id).collect();
         let known = |id: Uuid| match self.view.image.topic_by_id(TopicId(id)) {
-            Some(topic) if self.view.may_see(topic.name()) => self.topic(topic),
-            found => MetadataResponseTopic {
+            Some(topic) if self.view.may_see(topic.name()) => self.listed(topic),
+            found => Ok(Entry::Refused(MetadataResponseTopic {
                 error_code: match found {
                     Some(_) => ErrorCode::TopicAuthorizationFailed,
                     None => ErrorCode::UnknownTopicId,
@@ -215,7 +263,7 @@ impl Listing<'_> {
                 topic_id: id,
                 topic_authorized_operations: operations::OMITTED,
                 ..MetadataResponseTopic::default()
-            },
+            })),
         };
         ids.into_iter()
             .filter(|id| !id.is_zero())
@@ -223,7 +271,7 @@ impl Listing<'_> {
             .collect()
     }
 
-    fn by_names(&self, wanted: &[MetadataRequestTopic]) -> Vec<MetadataResponseTopic> {
+    fn by_names(&self, wanted: &[MetadataRequestTopic]) -> Entries {
         let names: BTreeSet<&str> = wanted
             .iter()
             .filter_map(|topic| topic.name.as_deref())
@@ -233,10 +281,10 @@ impl Listing<'_> {
             if let Some(topic) = self.view.image.topic(name)
                 && may_see
             {
-                return self.topic(topic);
+                return self.listed(topic);
             }
             let asked = self.includes_operations && may_see;
-            MetadataResponseTopic {
+            Ok(Entry::Refused(MetadataResponseTopic {
                 // Whether a topic exists is not told to those who may not see it.
                 error_code: match may_see {
                     true => missing(name),
@@ -247,12 +295,24 @@ impl Listing<'_> {
                 is_internal: self.version >= 1 && is_internal(name),
                 topic_authorized_operations: operations::with_topic(asked, self.view.guard, name),
                 ..MetadataResponseTopic::default()
-            }
+            }))
         };
         names.into_iter().map(known).collect()
     }
 
-    fn topic(&self, topic: &TopicImage) -> MetadataResponseTopic {
+    fn listed(&self, topic: &TopicImage) -> Result<Entry, EncodeError> {
+        let operations =
+            operations::with_topic(self.includes_operations, self.view.guard, topic.name());
+        let form = Form {
+            listener: Arc::clone(self.listener),
+            version: self.version,
+            operations,
+        };
+        let make = || encoded::encode(&self.topic(topic, operations), self.version);
+        self.kept.get(topic, form, make).map(Entry::Listed)
+    }
+
+    fn topic(&self, topic: &TopicImage, operations: i32) -> MetadataResponseTopic {
         let name = topic.name();
         let partitions = topic.partitions().map(|(index, partition)| {
             let (code, leader) = self.view.leadership(partition, self.version >= 6);
@@ -276,11 +336,7 @@ impl Listing<'_> {
             topic_id: topic.id().0,
             is_internal: self.version >= 1 && is_internal(name),
             partitions: partitions.collect(),
-            topic_authorized_operations: operations::with_topic(
-                self.includes_operations,
-                self.view.guard,
-                name,
-            ),
+            topic_authorized_operations: operations,
         }
     }
 
@@ -297,32 +353,43 @@ impl Listing<'_> {
     }
 }
 
+fn has_ids(wanted: &[MetadataRequestTopic]) -> bool {
+    wanted.iter().any(|topic| !topic.topic_id.is_zero())
+}
+
+fn may_create(guard: Guard<'_>, name: &str) -> bool {
+    guard.may(Operation::Create, ResourceKind::Cluster, CLUSTER)
+        || guard.may(Operation::Create, ResourceKind::Topic, name)
+}
+
 /// Says of topics that do not exist that the client may not create them, where that is so.
-fn refuse_creation(guard: Guard<'_>, answer: &mut MetadataResponse) {
-    if guard.may(Operation::Create, ResourceKind::Cluster, CLUSTER) {
-        return;
-    }
-    let unknown = ErrorCode::UnknownTopicOrPartition.to_wire();
-    for topic in answer
-        .topics
-        .iter_mut()
-        .filter(|it| it.error_code == unknown)
-    {
-        let name = topic.name.as_deref().unwrap_or_default();
-        if !guard.may(Operation::Create, ResourceKind::Topic, name) {
+fn refuse_creation(guard: Guard<'_>, response: &mut Response) {
+    for entry in &mut response.topics {
+        if let Entry::Refused(topic) = entry
+            && topic.error_code == ErrorCode::UnknownTopicOrPartition.to_wire()
+            && !may_create(guard, topic.name.as_deref().unwrap_or_default())
+        {
             topic.error_code = ErrorCode::TopicAuthorizationFailed.to_wire();
         }
     }
 }
 
 /// The topics that were asked for, do not exist, and could.
-fn creatable(response: &MetadataResponse) -> Vec<Str> {
-    let unknown = ErrorCode::UnknownTopicOrPartition.to_wire();
-    let missing = response.topics.iter().filter(|it| it.error_code == unknown);
-    let names = missing.filter_map(|topic| topic.name.clone());
-    names
-        .filter(|name| !is_internal(name) && name_problem(name).is_none())
-        .collect()
+fn creatable(view: View<'_>, request: &MetadataRequest) -> Vec<Str> {
+    let wanted = request.topics.as_deref().filter(|it| !has_ids(it));
+    let names = wanted
+        .into_iter()
+        .flatten()
+        .filter_map(|it| it.name.as_ref());
+    let is_creatable = |name: &&Str| {
+        view.image.topic(name).is_none()
+            && !is_internal(name)
+            && name_problem(name).is_none()
+            && view.may_see(name)
+            && may_create(view.guard, name)
+    };
+    let names: BTreeSet<&Str> = names.filter(is_creatable).collect();
+    names.into_iter().cloned().collect()
 }
 
 #[cfg(test)]

@@ -90,7 +90,10 @@ impl Auditor for Replicas {
         let found = self.state.partitions.get(id.topic_id, id.partition);
         let reading = found.ok_or(Refusal::Absent).and_then(|partition| {
             let job = move || read(&partition, range);
-            self.state.workers.run(job).map_err(|_busy| Refusal::Busy)
+            self.state
+                .client_workers
+                .run(job)
+                .map_err(|_busy| Refusal::Busy)
         });
         Box::pin(async move {
             let stopped = |_panicked| Refusal::Unreadable("the reader has ended".to_owned());

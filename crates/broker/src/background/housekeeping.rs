@@ -104,7 +104,7 @@ fn keep_house(
             continue;
         }
         if state.disk_space.is_full() {
-            state.disk_space.look(&state.log_dirs.sizes());
+            state.disk_space.look(&state.log_dirs.spaces());
         }
         state.tend_troubled();
         state.sync_queues.try_again();

@@ -2,7 +2,9 @@
 //!
 //! ```text
 //!  threads        how many                               work
-//!  workers        up to 4, started when needed           reads and searches that requests wait for
+//!  workers        up to 4 per directory, when needed     reads for followers, loading of coordinators
+//!  readers        the same                               reads and searches that clients wait for
+//!  lister         1, started when needed                 `Metadata` responses with thousands of partitions
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -15,7 +16,31 @@ use tracing::error;
 use super::threads::Threads;
 use crate::error::BrokerError;
 
-type Job = Box<dyn FnOnce() + Send>;
+/// Work, and where its result goes.
+trait Job: Send {
+    fn is_wanted(&self) -> bool;
+    fn run(self: Box<Self>);
+}
+
+struct Asked<F, T> {
+    work: F,
+    result: oneshot::Sender<T>,
+    /// Whether it has to be done even if its result is not awaited any more.
+    must_run: bool,
+}
+
+impl<F: FnOnce(&dyn Fn() -> bool) -> T + Send, T: Send> Job for Asked<F, T> {
+    fn is_wanted(&self) -> bool {
+        self.must_run || !self.result.is_closed()
+    }
+
+    fn run(self: Box<Self>) {
+        let Self { work, result, .. } = *self;
+        let done = work(&|| !result.is_closed());
+        // The caller may have stopped waiting.
+        drop(result.send(done));
+    }
+}
 
 /// The queue is full, or the broker is stopping.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +60,7 @@ struct Queue {
 
 #[derive(Default)]
 struct State {
-    jobs: VecDeque<Job>,
+    jobs: VecDeque<Box<dyn Job>>,
     idle_count: usize,
     is_stopped: bool,
 }
@@ -69,12 +94,33 @@ impl Workers {
         &self,
         job: impl FnOnce() -> T + Send + 'static,
     ) -> Result<oneshot::Receiver<T>, Busy> {
-        let (sender, receiver) = oneshot::channel();
-        let job = Box::new(move || {
-            // The caller may have stopped waiting.
-            drop(sender.send(job()));
-        });
-        if self.queue.push(job)? {
+        self.queue(|_is_wanted| job(), true)
+    }
+
+    /// As [`Workers::run`], for a job that only reads: it is left out if the receiver is dropped before its turn. A
+    /// long one can ask in between whether it is still wanted.
+    ///
+    /// # Errors
+    /// [`Busy`] if the queue is full or stopped.
+    pub(crate) fn run_if_wanted<T: Send + 'static>(
+        &self,
+        job: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,
+    ) -> Result<oneshot::Receiver<T>, Busy> {
+        self.queue(job, false)
+    }
+
+    fn queue<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,
+        must_run: bool,
+    ) -> Result<oneshot::Receiver<T>, Busy> {
+        let (result, receiver) = oneshot::channel();
+        let job = Asked {
+            work,
+            result,
+            must_run,
+        };
+        if self.queue.push(Box::new(job))? {
             self.start_thread();
         }
         Ok(receiver)
@@ -108,27 +154,30 @@ impl Queue {
     }
 
     /// Returns whether another thread would help.
-    fn push(&self, job: Job) -> Result<bool, Busy> {
+    fn push(&self, job: Box<dyn Job>) -> Result<bool, Busy> {
         let mut state = self.state.lock();
+        // While a disk hangs, clients give up and ask again. Their oldest jobs make room for the new ones.
+        let given_up = state.jobs.pop_front_if(|oldest| !oldest.is_wanted());
         if state.is_stopped || state.jobs.len() >= self.jobs_max {
             return Err(Busy);
         }
         state.jobs.push_back(job);
         let needs_thread = state.idle_count < state.jobs.len();
         drop(state);
+        drop(given_up);
         self.ready.notify_one();
         Ok(needs_thread)
     }
 
     fn work(&self) {
         while let Some(job) = self.next() {
-            if std::panic::catch_unwind(std::panic::AssertUnwindSafe(job)).is_err() {
+            if job.is_wanted() && catch_unwind(AssertUnwindSafe(|| job.run())).is_err() {
                 error!("a job of a worker thread panicked; its request is given up");
             }
         }
     }
 
-    fn next(&self) -> Option<Job> {
+    fn next(&self) -> Option<Box<dyn Job>> {
         let mut state = self.state.lock();
         loop {
             if let Some(job) = state.jobs.pop_front() {
@@ -185,5 +234,28 @@ mod tests {
         let workers = Workers::new("worker", 0, 1);
         workers.run(|| 1).expect("room");
         assert_eq!(workers.run(|| 1).expect_err("full"), Busy);
+    }
+
+    #[tokio::test]
+    async fn a_read_for_a_client_that_has_left_is_not_done_and_a_change_is() {
+        let workers = Workers::new("worker", 1, 10);
+        let (go, wait) = std::sync::mpsc::sync_channel::<()>(0);
+        let first = workers.run(move || wait.recv()).expect("room");
+        let (done, has_run) = std::sync::mpsc::channel();
+        let read = done.clone();
+        drop(workers.run(move || done.send("change")));
+        drop(workers.run_if_wanted(move |_| read.send("read")));
+        go.send(()).expect("received");
+        first.await.expect("ran").expect("sent");
+        workers.run(|| ()).expect("room").await.expect("ran");
+        assert_eq!(Vec::from_iter(has_run), ["change"]);
+    }
+
+    #[test]
+    fn jobs_that_were_given_up_make_room() {
+        let workers = Workers::new("worker", 0, 1);
+        drop(workers.run_if_wanted(|_| 1));
+        let _wanted = workers.run_if_wanted(|_| 2).expect("room");
+        assert_eq!(workers.run_if_wanted(|_| 3).expect_err("full"), Busy);
     }
 }

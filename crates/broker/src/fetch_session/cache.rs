@@ -55,13 +55,29 @@ const NO_SESSION: i32 = 0;
 pub(crate) struct SessionCache {
     limits: Limits,
     sessions: Mutex<HashMap<i32, Session>>,
+    /// The last search for a session to push out that was in vain. No other lock is taken while this one is held.
+    no_room: Mutex<Option<NoRoom>>,
 }
+
+/// A follower goes before a consumer, and then a session with more partitions.
+type Rank = (bool, usize);
+
+/// Until then no newcomer up to that rank gets a place in a full cache.
+#[derive(Clone, Copy, Debug)]
+struct NoRoom {
+    until: Duration,
+    rank: Rank,
+}
+
+/// A consumer without a session tries again with each fetch, and each search looks at all sessions.
+const SEARCH_PAUSE: Duration = Duration::from_secs(1);
 
 impl SessionCache {
     pub(crate) fn new(limits: Limits) -> Self {
         Self {
             limits,
             sessions: Mutex::new(HashMap::new()),
+            no_room: Mutex::default(),
         }
     }
 
@@ -193,7 +209,11 @@ impl SessionCache {
         answers: &[PartitionData],
         mut draw: impl FnMut() -> i32,
     ) -> i32 {
-        if interests.is_empty() || self.limits.slots == 0 {
+        let (rank, now) = ((session.privileged, interests.len()), session.created);
+        let no_room = *self.no_room.lock();
+        let is_hopeless = no_room.is_some_and(|it| now < it.until && rank <= it.rank)
+            && self.len() >= self.limits.slots;
+        if interests.is_empty() || self.limits.slots == 0 || is_hopeless {
             return NO_SESSION;
         }
         for (interest, answer) in interests.iter().zip(answers) {
@@ -202,6 +222,8 @@ impl SessionCache {
         }
         let mut sessions = self.sessions.lock();
         if sessions.len() >= self.limits.slots && !self.make_room(&mut sessions, &session) {
+            let until = now + SEARCH_PAUSE;
+            *self.no_room.lock() = Some(NoRoom { until, rank });
             return NO_SESSION;
         }
         loop {

@@ -27,7 +27,7 @@ const IMPATIENT_INTERVAL: Duration = Duration::from_millis(50);
 const UNPROVEN_INTERVAL: Duration = Duration::from_millis(250);
 /// After a heartbeat, until the controller is told that newer metadata are here.
 const METADATA_INTERVAL: Duration = Duration::from_millis(200);
-/// When the controller is told what this broker's image amounts to.
+/// When the controller is told what this broker's image amounts to, if that has changed.
 const FIRST_HASH_AFTER: Duration = Duration::from_secs(2);
 const HASH_INTERVAL: Duration = Duration::from_mins(1);
 
@@ -146,10 +146,11 @@ pub(crate) async fn run(
     // Enough for a few controllers to be asked before the session is over.
     let deadline = state.config.sessions.broker_session_timeout / 3;
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
+    let mut hashed_offset = -1;
     let mut images = state.images.offsets();
     loop {
-        if hash_due <= Instant::now() {
-            hash_due += HASH_INTERVAL;
+        if hash_due <= Instant::now() && hashed_offset != state.image().offset() {
+            (hash_due, hashed_offset) = (Instant::now() + HASH_INTERVAL, state.image().offset());
             hash_image(&state, &pulse);
         }
         images.mark_unchanged();

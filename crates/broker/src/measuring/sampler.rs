@@ -131,8 +131,8 @@ impl Replicas {
         let under_replicated_count = match known {
             Some(known) if known.offset == offset => known.under_replicated_count,
             _ => {
-                let all = image.topics().flat_map(|topic| topic.partitions());
-                all.filter(|(_, it)| it.leader == local && is_under_replicated(it))
+                let own = image.partitions_of(state.node_id());
+                own.filter(|(_, _, it)| it.leader == local && is_under_replicated(it))
                     .count()
             }
         };

@@ -59,6 +59,8 @@ impl Scrape {
         page.one(&requests::NETWORK_IDLE, idle);
         page.one(&requests::DENIED, state.audit.denied_count());
         page.one(&requests::FETCH_SESSIONS, state.fetch_sessions.len());
+        let cut_short_count = state.response_budget.cut_short_count();
+        page.one(&requests::FETCHES_CUT_SHORT, cut_short_count);
         state.measured.requests.write(page, now);
         let budgets = [
             ("responses", state.response_budget.used_and_limit_bytes()),

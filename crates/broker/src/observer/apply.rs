@@ -10,7 +10,7 @@
 //! A partition is there before a request can learn of it from the image, and the image no longer shows it
 //! when it goes. Clients that it sends elsewhere in between are told by the coming image.
 
-use std::collections::HashMap;
+use std::cell::LazyCell;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,9 +19,19 @@ use metadata::{Change, Delta, MetadataImage, ResourceKind, TopicImage};
 use tracing::{error, info, warn};
 use types::{DirectoryId, NodeId, PartitionIndex, TopicId, TopicPartition};
 
-use crate::partition::{Assignment, Nodes, OfBroker, Partition, Shared, TopicSettings};
+use crate::partition::{Assignment, EpochWrite, Nodes, OfBroker, Partition, Shared, TopicSettings};
 use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
+
+/// If more partitions change at once, new leaders do not wait for their file of epochs: 50 µs each add up to seconds.
+const FEW_PARTITIONS_MAX: usize = 200;
+
+/// How replicas of one topic are taken up.
+#[derive(Clone, Copy)]
+pub(super) struct TakingUp<'a> {
+    pub(super) settings: &'a dyn Fn() -> Arc<TopicSettings>,
+    pub(super) epoch_write: EpochWrite,
+}
 
 impl BrokerState {
     /// Acts on a newer image. `delta` names what differs from the one in force.
@@ -36,8 +46,8 @@ impl BrokerState {
             removed.partition(|(_, topic)| image.topic(&topic.name).is_some());
         let mut touched = ChangedPartitions::default();
         self.images.announce(Arc::clone(&image));
-        for (topic_id, _) in renewed {
-            self.remove_topic(*topic_id, &mut touched);
+        for (topic_id, topic) in renewed {
+            self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
         if delta.features {
             self.groups.shards.hold_loads();
@@ -52,10 +62,11 @@ impl BrokerState {
         self.groups.on_image(delta);
         self.transactions.on_image(delta);
         self.on_brokers(delta);
-        for (topic_id, _) in removed {
-            self.remove_topic(*topic_id, &mut touched);
+        for (topic_id, topic) in removed {
+            self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
         touched.tell(&self.replication.peers);
+        self.log_dirs.finish_few_deletions();
         // Last, because it walks the whole delta, and a failover waits for the rest.
         let leaderships = &self.measured.leaderships;
         leaderships.on_image(self.node_id(), (&before, &self.image()), delta);
@@ -77,15 +88,24 @@ impl BrokerState {
         delta: &Delta,
         touched: &mut ChangedPartitions,
     ) {
-        let mut settings = HashMap::new();
-        for (topic_id, index) in delta.partitions() {
-            let Some(topic) = image.topic_by_id(topic_id) else {
+        let changed_count: usize = delta.topics.values().map(|it| it.partitions.len()).sum();
+        let epoch_write = match changed_count > FEW_PARTITIONS_MAX {
+            true => EpochWrite::WithFirstRecords,
+            false => EpochWrite::AtOnce,
+        };
+        for (topic_id, changed) in &delta.topics {
+            let Some(topic) = image.topic_by_id(*topic_id) else {
                 continue;
             };
-            let settings = settings
-                .entry(topic_id)
-                .or_insert_with(|| self.topic_settings(image, topic.name()));
-            self.assign_partition(image, topic, index, settings, touched);
+            // Only a new replica needs them.
+            let settings = LazyCell::new(|| self.topic_settings(image, topic.name()));
+            let taking_up = TakingUp {
+                settings: &|| Arc::clone(&settings),
+                epoch_write,
+            };
+            for index in &changed.partitions {
+                self.assign_partition(image, topic, *index, taking_up, touched);
+            }
         }
     }
 
@@ -99,7 +119,7 @@ impl BrokerState {
         image: &MetadataImage,
         topic: &TopicImage,
         index: PartitionIndex,
-        settings: &Arc<TopicSettings>,
+        taking_up: TakingUp<'_>,
         touched: &mut ChangedPartitions,
     ) {
         let Some(registration) = topic.partition(index) else {
@@ -107,14 +127,16 @@ impl BrokerState {
         };
         let local = self.node_id();
         if !registration.replicas.contains(&local) {
-            self.remove_partition(topic.id(), index, touched);
+            if let Some(partition) = self.remove_partition(topic.id(), index, touched) {
+                info!(partition = %partition.topic_partition(), "replica deleted");
+            }
             if !registration.lacks_complete_replica() {
                 self.set_aside_unclaimed((topic.id(), index));
             }
             return;
         }
         self.unclaimed.take((topic.id(), index));
-        let Some(partition) = self.get_or_create(topic, index, local, settings) else {
+        let Some(partition) = self.get_or_create(topic, index, local, taking_up.settings) else {
             return;
         };
         if self.is_on_failed_disk(&partition) {
@@ -135,6 +157,7 @@ impl BrokerState {
             local,
             registration,
             min_isr: image.min_insync_replicas(topic.name(), replica_count),
+            epoch_write: taking_up.epoch_write,
         };
         match partition.assign(assignment) {
             Ok(nodes) => {
@@ -154,7 +177,7 @@ impl BrokerState {
         topic: &TopicImage,
         index: PartitionIndex,
         local: NodeId,
-        settings: &Arc<TopicSettings>,
+        settings: &dyn Fn() -> Arc<TopicSettings>,
     ) -> Option<Arc<Partition>> {
         if let Some(partition) = self.partitions.get(topic.id(), index) {
             return Some(partition);
@@ -182,6 +205,7 @@ impl BrokerState {
                 return None;
             }
         };
+        let settings = settings();
         let created = self.log_dirs.create_log(
             &topic_partition,
             topic.id(),
@@ -203,7 +227,7 @@ impl BrokerState {
             topic_partition,
             topic.id(),
             log,
-            Arc::clone(settings),
+            settings,
             high_watermark,
             Shared {
                 tail_budget: Arc::clone(&self.replication.tail_budget),
@@ -258,34 +282,37 @@ impl BrokerState {
         Some(partition.retire())
     }
 
-    fn remove_topic(&self, topic_id: TopicId, touched: &mut ChangedPartitions) {
-        for partition in self.partitions.of_topic(topic_id) {
-            let index = partition.topic_partition().partition;
-            self.remove_partition(topic_id, index, touched);
+    fn remove_topic(&self, topic_id: TopicId, name: &str, touched: &mut ChangedPartitions) {
+        let indexes = self.partitions.indexes_of(name, topic_id);
+        let removed = indexes.filter_map(|index| self.remove_partition(topic_id, index, touched));
+        let count = removed.count();
+        if count > 0 {
+            info!(topic = name, count, "replicas deleted");
         }
         self.delete_unclaimed(topic_id);
+        self.topic_listings.forget(topic_id);
     }
 
+    /// Returns the replica, if there was one. Its folder keeps its name for a moment.
     fn remove_partition(
         &self,
         topic_id: TopicId,
         index: PartitionIndex,
         touched: &mut ChangedPartitions,
-    ) {
-        let Some(partition) = self.partitions.remove(topic_id, index) else {
-            return;
-        };
+    ) -> Option<Arc<Partition>> {
+        let partition = self.partitions.remove(topic_id, index)?;
         if let Some(followers) = self.retire(&partition) {
             touched.add(self.node_id(), &followers, &partition);
         }
         let topic_partition = partition.topic_partition();
-        match self.log_dirs.delete_log(topic_partition) {
-            Ok(()) => info!(partition = %topic_partition, "replica deleted"),
+        match self.log_dirs.begin_deletion(topic_partition) {
+            Ok(()) => {}
             Err(error) if error.is_offline() => {
                 warn!(partition = %topic_partition, %error, "replica removed, its log is left on the failed disk");
             }
             Err(error) => warn!(partition = %topic_partition, %error, "cannot delete the log"),
         }
+        Some(partition)
     }
 
     fn apply_configs(&self, image: &MetadataImage, delta: &Delta) {

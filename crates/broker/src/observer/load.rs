@@ -1,8 +1,12 @@
 //! The first image: which logs on disk are this broker's.
 
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use config::topic::outvoted_min_insync_replicas;
 use events::Code;
 use metadata::{Delta, MetadataImage, PartitionRegistration, ResourceKind, TopicImage};
+use parking_lot::Mutex;
 use storage::{LoadDecision, Restart};
 use tracing::{error, info, warn};
 use types::{DirectoryId, TopicId, TopicPartition};
@@ -21,11 +25,18 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
             let found = partition_of(&image, topic_partition, Some(topic_id));
             found.is_some_and(|(_, it)| it.awaits_logs() && it.replicas.contains(&state.node_id()))
         });
+    let settings_by_topic = Mutex::new(HashMap::new());
     let report = state.log_dirs.load(&|topic_partition, topic_id| {
         let Some((topic, partition)) = partition_of(&image, topic_partition, topic_id) else {
             return LoadDecision::Stray;
         };
-        let settings = state.topic_settings(&image, &topic_partition.topic);
+        let of_topic = || state.topic_settings(&image, topic.name());
+        let settings = Arc::clone(
+            settings_by_topic
+                .lock()
+                .entry(topic.id())
+                .or_insert_with(of_topic),
+        );
         if !partition.replicas.contains(&state.node_id()) {
             if !partition.lacks_complete_replica() {
                 return LoadDecision::Stray;

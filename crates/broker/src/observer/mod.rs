@@ -27,6 +27,9 @@ use crate::error::BrokerError;
 use crate::lifecycle::heartbeat::Pulse;
 use crate::state::BrokerState;
 
+/// Up to so many records and partitions, a replay takes a millisecond or two, and is done on a thread that serves clients.
+const SMALL_REPLAY_MAX: usize = 2000;
+
 /// Reads the metadata log. Owned by the broker's start, then by its observer task.
 #[derive(Debug)]
 pub(crate) struct Observer {
@@ -75,7 +78,7 @@ impl Observer {
     /// [`BrokerError::Metadata`]: going on would mean acting on a wrong image.
     pub(crate) async fn run(mut self, stop: CancellationToken) -> Result<(), BrokerError> {
         loop {
-            // Cancel-safe: an event that was read is acted on, whatever happens.
+            // Nothing but the stop may interrupt this: an event that was read would be lost.
             let delta = tokio::select! {
                 () = stop.cancelled() => return Ok(()),
                 delta = self.next_while_asked() => delta?,
@@ -115,25 +118,47 @@ impl Observer {
     /// Replays the next event, if it brings records.
     async fn next(&mut self) -> Result<Option<Delta>, BrokerError> {
         let unreadable = |error: rpc::Error| BrokerError::Metadata(error.to_string());
-        let misfit = |error: metadata::ReplayError| BrokerError::Metadata(error.to_string());
-        match self.tail.next().await.map_err(unreadable)? {
-            TailEvent::Entry { offset, records } => {
-                let (image, delta) = replay(&self.image, offset, &records).map_err(misfit)?;
-                self.state.check_cluster(&image)?;
-                let before = std::mem::replace(&mut self.image, image.clone());
-                self.state.events.on_entry(before, image, records);
-                Ok(Some(delta))
+        let event = self.tail.next().await.map_err(unreadable)?;
+        let work = match &event {
+            TailEvent::HighWatermark(_) => return Ok(None),
+            TailEvent::Entry { records, .. } | TailEvent::Snapshot { records, .. } => {
+                // One record about a broker may change all its partitions.
+                records.len() + self.image.partition_count()
             }
-            TailEvent::Snapshot { offset, records } => {
-                let empty = MetadataImage::empty();
-                let (image, _) = replay(&empty, offset, &records).map_err(misfit)?;
-                self.state.check_cluster(&image)?;
-                let delta = Delta::between(&self.image, &image);
-                self.image = image.clone();
-                self.state.events.on_entry(image.clone(), image, Vec::new());
-                Ok(Some(delta))
-            }
-            TailEvent::HighWatermark(_) => Ok(None),
+        };
+        let (state, before) = (Arc::clone(&self.state), self.image.clone());
+        let replaying = move || replay_event(&state, before, event);
+        let (image, delta) = match work <= SMALL_REPLAY_MAX {
+            true => replaying()?,
+            false => run_blocking(replaying).await??,
+        };
+        self.image = image;
+        Ok(Some(delta))
+    }
+}
+
+fn replay_event(
+    state: &BrokerState,
+    before: MetadataImage,
+    event: TailEvent,
+) -> Result<(MetadataImage, Delta), BrokerError> {
+    let misfit = |error: metadata::ReplayError| BrokerError::Metadata(error.to_string());
+    match event {
+        TailEvent::Entry { offset, records } => {
+            let (image, delta) = replay(&before, offset, &records).map_err(misfit)?;
+            state.check_cluster(&image)?;
+            state.events.on_entry(before, image.clone(), records);
+            Ok((image, delta))
         }
+        TailEvent::Snapshot { offset, records } => {
+            let (image, _) = replay(&MetadataImage::empty(), offset, &records).map_err(misfit)?;
+            state.check_cluster(&image)?;
+            let delta = Delta::between(&before, &image);
+            state
+                .events
+                .on_entry(image.clone(), image.clone(), Vec::new());
+            Ok((image, delta))
+        }
+        TailEvent::HighWatermark(_) => Ok((before, Delta::default())),
     }
 }

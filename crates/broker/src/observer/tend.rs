@@ -5,6 +5,8 @@ use std::time::Duration;
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
 use types::PartitionIndex;
 
+use super::apply::TakingUp;
+use crate::partition::EpochWrite;
 use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
 use crate::troubled::Trouble;
@@ -82,8 +84,11 @@ impl BrokerState {
             Some(it) => it.is_waiting_to_lead() && !it.stands_aside(),
         };
         if tries {
-            let settings = self.topic_settings(image, topic.name());
-            self.assign_partition(image, topic, index, &settings, touched);
+            let taking_up = TakingUp {
+                settings: &|| self.topic_settings(image, topic.name()),
+                epoch_write: EpochWrite::AtOnce,
+            };
+            self.assign_partition(image, topic, index, taking_up, touched);
         }
         match partition() {
             Some(it) => it.check_health(),

@@ -26,6 +26,16 @@ pub(crate) struct Assignment<'a> {
     pub(crate) registration: &'a PartitionRegistration,
     /// The effective minimum, capped by the number of replicas.
     pub(crate) min_isr: usize,
+    pub(crate) epoch_write: EpochWrite,
+}
+
+/// When a new leader writes its epoch to the log's file of epochs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EpochWrite {
+    /// Before it leads, which also shows that it can write.
+    AtOnce,
+    /// Right before its first records. If it cannot write, it finds out with them.
+    WithFirstRecords,
 }
 
 impl Assignment<'_> {
@@ -93,7 +103,12 @@ impl Partition {
         let (log_end_offset, recovery_point) = {
             let mut log = self.log.lock();
             let log_end_offset = log.log_end_offset();
-            log.assign_epoch_start(leader_epoch, log_end_offset)?;
+            match assignment.epoch_write {
+                EpochWrite::AtOnce => log.assign_epoch_start(leader_epoch, log_end_offset)?,
+                EpochWrite::WithFirstRecords => {
+                    log.assign_epoch_start_in_memory(leader_epoch, log_end_offset)?;
+                }
+            }
             // What a former leader lacked beyond the end is not copied from it any more.
             log.note_missing_at_leader(&[]);
             (log_end_offset, log.recovery_point())

@@ -78,9 +78,7 @@ impl Partition {
         route: AckRoute,
     ) -> Result<Position, FollowFailure> {
         if self.shared.disk_space.is_full() {
-            return Err(FollowFailure::Storage(
-                "no room left on the disk".to_owned(),
-            ));
+            return Err(FollowFailure::OutOfService);
         }
         let mut state = self.state.lock();
         let State {

@@ -51,7 +51,7 @@ use streams::Wakes;
 use tail::Tail;
 use waits::{AckQueue, AckWait, Deletions, Watchers};
 
-pub(crate) use assign::{Assignment, Nodes};
+pub(crate) use assign::{Assignment, EpochWrite, Nodes};
 pub(crate) use delete::{DeleteFailure, WaitsThere};
 pub(crate) use disk_work::Synced;
 pub(crate) use fetch::{Denied, EpochEnd, Readable};

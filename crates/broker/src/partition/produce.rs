@@ -249,12 +249,8 @@ impl State {
             return;
         }
         let prefix = patched_prefix(batch.header(), base_offset, leader_epoch);
-        let rest = bytes.slice(prefix.len().min(bytes.len())..);
-        self.tail.keep(Kept {
-            start_offset: base_offset,
-            end_offset,
-            pieces: [Bytes::copy_from_slice(&prefix), rest],
-        });
+        self.tail
+            .keep(Kept::new(base_offset..end_offset, &prefix, bytes));
     }
 }
 

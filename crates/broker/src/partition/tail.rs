@@ -12,6 +12,7 @@
 //! from the page cache instead.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -21,6 +22,11 @@ use types::Offset;
 
 /// Bytes kept of one partition.
 const PARTITION_BYTES_MAX: usize = 4 << 20;
+
+/// A batch is a slice of the buffer that its request was read into, and keeps all of that: at least so many bytes.
+const READ_BUFFER_BYTES: usize = 64 << 10;
+/// Smaller batches are copied instead, into the allocation that their first bytes need anyway.
+const COPIED_BYTES_MAX: usize = 4 << 10;
 
 /// Replicas within so many bytes of the log's end are near: they may catch up beside the others.
 const NEAR_BYTES: usize = 8 << 20;
@@ -69,13 +75,35 @@ impl TailBudget {
 #[derive(Clone, Debug)]
 pub(super) struct Kept {
     /// Where the log ended before. A follower whose log ends here may be given these bytes.
-    pub(super) start_offset: Offset,
+    start_offset: Offset,
     /// Where it ended afterwards (exclusive).
-    pub(super) end_offset: Offset,
-    pub(super) pieces: [Bytes; 2],
+    end_offset: Offset,
+    /// The second one is empty if the batch was copied.
+    pieces: [Bytes; 2],
 }
 
 impl Kept {
+    /// The batch with these offsets, whose first bytes are `prefix` on disk.
+    pub(super) fn new(offsets: Range<Offset>, prefix: &[u8], batch: &Bytes) -> Self {
+        let rest = batch.slice(prefix.len().min(batch.len())..);
+        Self {
+            start_offset: offsets.start,
+            end_offset: offsets.end,
+            pieces: match batch.len() <= COPIED_BYTES_MAX {
+                true => [[prefix, &rest].concat().into(), Bytes::new()],
+                false => [Bytes::copy_from_slice(prefix), rest],
+            },
+        }
+    }
+
+    /// The memory that it keeps from being freed.
+    fn held_bytes(&self) -> usize {
+        match &self.pieces {
+            [whole, rest] if rest.is_empty() => whole.len() + size_of::<Self>(),
+            _ => self.len().max(READ_BUFFER_BYTES),
+        }
+    }
+
     fn len(&self) -> usize {
         self.pieces.iter().map(Bytes::len).sum()
     }
@@ -145,7 +173,7 @@ impl Tail {
 
     /// Keeps what was appended, if there is room for it.
     pub(super) fn keep(&mut self, kept: Kept) {
-        let len = kept.len();
+        let len = kept.held_bytes();
         if self
             .kept
             .back()
@@ -181,7 +209,9 @@ impl Tail {
             }
             run.len += kept.len();
             run.end_offset = kept.end_offset;
-            run.pieces.extend(kept.pieces.iter().cloned());
+            // Followers refuse empty pieces.
+            let pieces = kept.pieces.iter().filter(|piece| !piece.is_empty());
+            run.pieces.extend(pieces.cloned());
         }
         Some(run)
     }
@@ -205,8 +235,8 @@ impl Tail {
 
     fn drop_first(&mut self) {
         if let Some(kept) = self.kept.pop_front() {
-            self.kept_bytes -= kept.len();
-            self.budget.give_back(kept.len());
+            self.kept_bytes -= kept.held_bytes();
+            self.budget.give_back(kept.held_bytes());
         }
     }
 }
@@ -221,12 +251,25 @@ impl Drop for Tail {
 mod tests {
     use super::*;
 
+    /// What a batch of 100 bytes counts for.
+    const HELD: usize = 100 + size_of::<Kept>();
+
     fn kept(start_offset: Offset, len: usize) -> Kept {
-        Kept {
-            start_offset,
-            end_offset: start_offset + 1,
-            pieces: [Bytes::from(vec![1; 16]), Bytes::from(vec![2; len - 16])],
-        }
+        let batch = Bytes::from(vec![2; len]);
+        Kept::new(start_offset..start_offset + 1, &[1; 16], &batch)
+    }
+
+    #[test]
+    fn a_small_batch_frees_its_read_buffer_and_a_larger_one_counts_for_it() {
+        let budget = TailBudget::new(1 << 20);
+        let mut tail = Tail::new(Arc::clone(&budget));
+        let buffer = Bytes::from(vec![2; READ_BUFFER_BYTES]);
+        tail.keep(Kept::new(0..1, &[1; 16], &buffer.slice(..100)));
+        assert!(buffer.is_unique());
+        tail.keep(Kept::new(1..2, &[1; 16], &buffer.slice(..5000)));
+        assert_eq!(budget.used_bytes(), HELD + READ_BUFFER_BYTES);
+        let expected = [&[1; 16][..], &[2; 84], &[1; 16], &[2; 4984]].concat();
+        assert_eq!(tail.run(0, 9999).expect("kept").pieces.concat(), expected);
     }
 
     #[test]
@@ -237,19 +280,19 @@ mod tests {
             tail.keep(kept(offset, 100));
         }
         let run = tail.run(11, 200).expect("kept");
-        assert_eq!((run.len, run.end_offset, run.pieces.len()), (200, 13, 4));
+        assert_eq!((run.len, run.end_offset, run.pieces.len()), (200, 13, 2));
         assert_eq!(tail.run(13, 10).expect("kept").end_offset, 14);
         assert!(tail.run(9, 200).is_none() && tail.run(14, 200).is_none());
         tail.release(12);
         assert!(tail.run(11, 200).is_none());
-        assert_eq!(budget.used_bytes(), 200);
+        assert_eq!(budget.used_bytes(), 2 * HELD);
         drop(tail);
         assert_eq!(budget.used_bytes(), 0);
     }
 
     #[test]
     fn what_does_not_fit_the_broker_is_not_kept() {
-        let budget = TailBudget::new(250);
+        let budget = TailBudget::new(2 * HELD + 50);
         let mut tails = [
             Tail::new(Arc::clone(&budget)),
             Tail::new(Arc::clone(&budget)),
@@ -259,7 +302,7 @@ mod tests {
         tails[1].keep(kept(1, 100));
         assert!(tails[0].run(0, 100).is_some());
         assert!(tails[1].run(0, 100).is_none(), "a gap would follow");
-        assert_eq!(budget.used_bytes(), 100);
+        assert_eq!(budget.used_bytes(), HELD);
     }
 
     #[test]

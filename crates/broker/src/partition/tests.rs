@@ -27,8 +27,8 @@ use types::{
 };
 
 use super::{
-    AckOutcome, AckRoute, Assignment, Commit, Connection, FetchWait, FollowFailure, OfBroker,
-    Partition, PendingAcks, Shared, TailBudget, TopicSettings,
+    AckOutcome, AckRoute, Assignment, Commit, Connection, EpochWrite, FetchWait, FollowFailure,
+    OfBroker, Partition, PendingAcks, Shared, TailBudget, TopicSettings,
 };
 use crate::partition::sync_queue::SyncQueue;
 
@@ -234,6 +234,7 @@ impl Oracle {
             ..PartitionRegistration::default()
         };
         let assignment = Assignment {
+            epoch_write: EpochWrite::AtOnce,
             local: NodeId(1),
             registration: &registration,
             min_isr: 2,
@@ -362,6 +363,7 @@ fn a_replica_whose_log_is_out_of_service_follows_nobody() {
         ..PartitionRegistration::default()
     };
     let assignment = Assignment {
+        epoch_write: EpochWrite::AtOnce,
         local: nodes[1],
         registration: &registration,
         min_isr: 1,

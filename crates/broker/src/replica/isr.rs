@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use metadata::PartitionRegistration;
@@ -29,6 +30,8 @@ const DISCONNECTED_MAX: Duration = Duration::from_millis(1500);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Before a request that failed is made again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// So many changes of one request get a line each in the log, and the others one line together.
+const LINES_MAX: usize = 20;
 
 /// A proposal and its partition.
 struct Asked {
@@ -91,11 +94,16 @@ pub(crate) async fn keep_isrs(
         }
         while !asked.is_empty() {
             let later = asked.split_off(asked.len().min(UPDATES_MAX));
+            let changed_count = AtomicUsize::new(0);
+            let on_answer = |one: &Asked, answer| on_answer(&state, one, answer, &changed_count);
             tokio::select! {
                 () = stop.cancelled() => return Ok(()),
-                again = ask(asked, &send, |one, answer| on_answer(&state, one, answer)) => {
+                again = ask(asked, &send, on_answer) => {
                     refused.extend(again);
                 }
+            }
+            if let count @ 1.. = changed_count.into_inner().saturating_sub(LINES_MAX) {
+                info!(count, "isr changed of more partitions");
             }
             asked = later;
         }
@@ -273,12 +281,19 @@ fn update(one: &Asked) -> PartitionUpdate {
     }
 }
 
-fn on_answer(state: &BrokerState, one: &Asked, answer: PartitionAnswer) {
+fn on_answer(
+    state: &BrokerState,
+    one: &Asked,
+    answer: PartitionAnswer,
+    changed_count: &AtomicUsize,
+) {
     let partition = one.partition.topic_partition();
     let answer = match answer {
         Ok(changed) => {
             // Else another broker leads by now.
-            if changed.leader == Some(state.node_id()) {
+            if changed.leader == Some(state.node_id())
+                && changed_count.fetch_add(1, Ordering::Relaxed) < LINES_MAX
+            {
                 info!(%partition, isr = %list(&changed.isr), "isr changed");
             }
             // It counts once the image brings it: with fewer in sync the high watermark may move only

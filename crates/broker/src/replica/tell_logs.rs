@@ -51,12 +51,10 @@ pub(crate) async fn tell_logs(
 /// Returns whether there was anything to tell.
 async fn tell(state: &Arc<BrokerState>) -> bool {
     let image = Arc::clone(&state.image());
-    let is_any = |topic: &TopicImage| {
-        topic
-            .partitions()
-            .any(|(_, it)| it.lacks_complete_replica())
-    };
-    if !image.topics().any(is_any) {
+    if !image
+        .offline_partitions()
+        .any(|(_, _, it)| it.lacks_complete_replica())
+    {
         return false;
     }
     let looking = {

@@ -9,6 +9,7 @@ mod cleaner;
 mod client_metrics;
 mod deletion;
 mod failed_disk;
+mod fairness;
 mod fetch;
 mod former_leader;
 mod frames;
@@ -39,8 +40,9 @@ use config::properties::Properties;
 use config::server::{ServerConfig, Surroundings};
 use metadata::{Delta, MetadataImage, MetadataRecord, replay, v1};
 use net::client::{Connection, Options};
-use net::server::{Limits, Server, bind};
+use net::server::{ConnectionContext, Limits, Reply, Server, Service as _, bind};
 use parking_lot::Mutex;
+use protocol::frame::{RequestHeader, encode_request};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
@@ -61,6 +63,18 @@ use crate::state::{BrokerOptions, BrokerState};
 
 /// When the tests begin, in wall-clock milliseconds.
 const START_MS: i64 = 1_700_000_000_000;
+
+/// A request without its length, in a buffer of its own.
+fn frame_of<R: Request>(request: &R, api_version: i16) -> Bytes {
+    let header = RequestHeader {
+        api_key: R::KEY,
+        api_version,
+        correlation_id: 1,
+        client_id: Some("test".into()),
+    };
+    let frame = encode_request(&header, request).expect("encoded");
+    Bytes::copy_from_slice(&frame.to_bytes()[4..])
+}
 
 /// The broker under test is node 1; the others exist in metadata alone.
 pub(crate) struct TestBroker {
@@ -130,6 +144,20 @@ impl TestBroker {
         let state = Arc::clone(&self.state);
         let applied = tokio::task::spawn_blocking(move || state.apply(image, &delta));
         applied.await.expect("applied");
+    }
+
+    /// What the broker does with a frame from a connection that was opened then.
+    fn dispatch(&self, frame: Bytes, opened: Option<tokio::time::Instant>) -> Reply {
+        let connection = ConnectionContext {
+            id: 1,
+            peer: self.address,
+            local: self.address,
+            listener: "PLAINTEXT".into(),
+            opened,
+            principal: None,
+            has_delegation_token: false,
+        };
+        KafkaService::new(Arc::clone(&self.state)).dispatch(&connection, frame)
     }
 
     /// The active controller hears a heartbeat that is sent now.

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use net::server::{ConnectionContext, Reply, Service as _};
-use protocol::frame::{RequestHeader, encode_request};
+use net::server::Reply;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use tokio::time::Instant;
 
@@ -19,26 +18,7 @@ fn ask(broker: &TestBroker, opened: Option<Instant>) -> Reply {
         topics: Some(vec![topic]),
         ..MetadataRequest::default()
     };
-    let header = RequestHeader {
-        api_key: MetadataRequest::KEY,
-        api_version: 12,
-        correlation_id: 1,
-        client_id: None,
-    };
-    let connection = ConnectionContext {
-        id: 1,
-        peer: broker.address,
-        local: broker.address,
-        listener: "PLAINTEXT".into(),
-        opened,
-        principal: None,
-        has_delegation_token: false,
-    };
-    let frame = encode_request(&header, &request)
-        .expect("encoded")
-        .to_bytes();
-    let service = KafkaService::new(Arc::clone(&broker.state));
-    service.dispatch(&connection, frame.slice(4..))
+    broker.dispatch(frame_of(&request, 12), opened)
 }
 
 #[tokio::test]

@@ -1,5 +1,8 @@
 //! Handles responses and other events of a consumer. Nothing here waits.
 
+use std::collections::HashSet;
+use std::sync::Arc;
+
 use protocol::Message as _;
 use protocol::messages::fetch::FetchResponse;
 use tokio::time::Instant;
@@ -8,7 +11,6 @@ use types::{ErrorCode, Offset, TopicPartition};
 use super::position::{Place, Position};
 use super::wire::{self, PartitionAnswer};
 use super::{Consumer, DAMAGED_WITHIN, SILENT_AFTER};
-use crate::metadata::Hint;
 use crate::{Admin, Error, OffsetSpec, Reset, Result};
 
 /// The result of a future that the consumer has started.
@@ -123,18 +125,19 @@ impl Consumer {
         Error::check(response.error_code, None, || {
             format!("fetch from broker {node_id}")
         })?;
-        let hints = wire::hints(&response, &self.client.cluster());
-        let news: Vec<_> = hints
-            .into_iter()
-            .filter(|hint| self.client.learn_leader(hint))
+        let ids = response.responses.iter().map(|topic| topic.topic_id);
+        let asked_topics = asked.iter().map(|partition| &partition.topic);
+        let names = self.client.cluster().names_by_id(ids, asked_topics);
+        let hints = wire::hints(&response, &names);
+        let news = self.client.learn_leaders(&hints).into_iter();
+        let moved: HashSet<TopicPartition> = news
+            .map(|hint| TopicPartition::new(Arc::clone(&hint.topic), hint.partition))
             .collect();
+        let asked: HashSet<&TopicPartition> = asked.iter().collect();
         let mut outcome = Ok(());
-        for (partition, answer) in wire::answers(response, &self.client.cluster()) {
+        for (partition, answer) in wire::answers(response, &names) {
             if asked.contains(&partition) {
-                let is_about = |hint: &Hint| {
-                    hint.topic == partition.topic && hint.partition == partition.partition
-                };
-                if answer.error_code != 0 && news.iter().any(is_about) {
+                if answer.error_code != 0 && moved.contains(&partition) {
                     if let Some(position) = self.reading.positions.get_mut(&partition) {
                         position.preferred_replica = None;
                     }

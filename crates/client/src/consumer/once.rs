@@ -12,7 +12,7 @@ use super::fetched::{AbortedFilter, damaged, malformed};
 use super::record::ConsumerRecord;
 use super::wire::{self, PartitionAnswer};
 use crate::client::Lane;
-use crate::metadata::{Cluster, Topic};
+use crate::metadata::Topic;
 use crate::{Client, ConsumerConfig, Error, IsolationLevel, Result};
 
 /// What to fetch of one partition.
@@ -78,7 +78,7 @@ impl Client {
             ..ConsumerConfig::default()
         };
         // The response names topics by id. They are looked up among those asked for, however many the client knows.
-        let mut known = Cluster::default();
+        let mut known = wire::Names::new();
         let mut wanted = Vec::with_capacity(asked.len());
         for request in asked {
             let topic = Arc::clone(&request.topic);
@@ -90,7 +90,7 @@ impl Client {
                 offset: request.offset,
                 bytes_max: request.bytes_max,
             });
-            known.topics.insert(Arc::clone(&topic.name), topic);
+            known.insert(topic.id, Arc::clone(&topic.name));
         }
         let response = super::fetch(self, &config, (Lane::Browse, node_id), &wanted).await?;
         let what = || format!("fetch from broker {node_id}");

@@ -11,7 +11,7 @@ use protocol::messages::fetch::{
 use protocol::records::split_batches;
 use types::{Offset, PartitionIndex, TopicPartition, Uuid};
 
-use crate::metadata::{Broker, Cluster, Hint, Topic};
+use crate::metadata::{Broker, Hint, Topic};
 use crate::{Address, ConsumerConfig};
 
 /// The first version that identifies topics by id only.
@@ -102,8 +102,11 @@ fn fetch_topic(topic: &Topic, version: i16) -> FetchTopic {
     }
 }
 
+/// The names of the topics that a response has by id.
+pub(super) type Names = HashMap<Uuid, Arc<str>>;
+
 /// New leaders that the response names (KIP-951).
-pub(super) fn hints(response: &FetchResponse, cluster: &Cluster) -> Vec<Hint> {
+pub(super) fn hints(response: &FetchResponse, names: &Names) -> Vec<Hint> {
     let endpoint = |leader: i32| {
         let endpoints = &response.node_endpoints;
         let found = endpoints.iter().find(|e| e.node_id == leader)?;
@@ -115,13 +118,13 @@ pub(super) fn hints(response: &FetchResponse, cluster: &Cluster) -> Vec<Hint> {
     };
     let mut hints = Vec::new();
     for topic in &response.responses {
-        let Some(known) = cluster.topic_by_id(&topic.topic_id) else {
+        let Some(name) = names.get(&topic.topic_id) else {
             continue;
         };
         let elsewhere = topic.partitions.iter();
         let elsewhere = elsewhere.filter(|p| p.error_code != 0 && p.current_leader.leader_id >= 0);
         hints.extend(elsewhere.map(|partition| Hint {
-            topic: Arc::clone(&known.name),
+            topic: Arc::clone(name),
             partition: partition.partition_index,
             leader: partition.current_leader.leader_id,
             leader_epoch: partition.current_leader.leader_epoch,
@@ -134,14 +137,14 @@ pub(super) fn hints(response: &FetchResponse, cluster: &Cluster) -> Vec<Hint> {
 /// The response by partition. Topics that are not in the metadata (any more) are left out.
 pub(super) fn answers(
     response: FetchResponse,
-    cluster: &Cluster,
+    names: &Names,
 ) -> Vec<(TopicPartition, PartitionAnswer)> {
     let mut answers = Vec::new();
     for topic in response.responses {
         let name: Arc<str> = match topic.topic_id.is_zero() {
             true => Arc::from(&*topic.topic),
-            false => match cluster.topic_by_id(&topic.topic_id) {
-                Some(known) => Arc::clone(&known.name),
+            false => match names.get(&topic.topic_id) {
+                Some(name) => Arc::clone(name),
                 None => continue,
             },
         };

@@ -57,7 +57,8 @@ pub(super) async fn find(
     if !ids.is_empty() {
         client.refresh_ids(ids).await?;
         let cluster = client.cluster();
-        let known = ids.iter().filter_map(|id| cluster.topic_by_id(id));
+        let names = cluster.names_by_id(ids.iter().copied(), []);
+        let known = names.values().filter_map(|name| cluster.topics.get(name));
         topics.extend(known.map(|topic| (Arc::clone(&topic.name), facts(topic))));
     }
     Ok(Found { topics, matching })

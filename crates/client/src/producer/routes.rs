@@ -130,11 +130,4 @@ impl Routes {
             Some((*node_id, oldest.partitions.as_slice()))
         })
     }
-
-    /// All connections.
-    pub(super) fn connections(&self) -> impl Iterator<Item = &Arc<BrokerConnection>> {
-        self.by_node
-            .values()
-            .filter_map(|route| route.connection.as_ref())
-    }
 }

@@ -8,8 +8,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _, TryFutureExt as _};
 use protocol::ApiKey;
 use protocol::Message as _;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -88,10 +88,6 @@ impl Sender {
         shared.accumulator.lock().abandon();
         shared.buffer.close();
         shared.ended.notify_waiters();
-        for connection in self.routes.connections() {
-            // With `acks=0` there are no responses, so the task must wait until the last request has been written.
-            drop(tokio::time::timeout(IDLE_INTERVAL, connection.flush()).await);
-        }
     }
 
     /// Sends the batches that are ready, and returns when to check again.
@@ -146,23 +142,28 @@ impl Sender {
             timeout_ms,
             version,
         );
-        if config.acks == Acks::None {
-            let sent = connection.send_unanswered(&request, version);
-            let answer = sent.map(|()| wire::unanswered(&parcels));
-            return self.on_answer(node_id, parcels, answer, pass.now);
-        }
         // The broker may use all of the request's timeout, and the response needs some more time.
-        match connection.send_within(&request, version, timeout + IDLE_INTERVAL) {
-            Ok(response) => {
-                let partitions = parcels.iter().map(|parcel| {
-                    TopicPartition::new(Arc::clone(&parcel.topic.name), parcel.partition)
-                });
-                self.routes.on_sent(node_id, pass.now, partitions.collect());
-                self.events.push(Box::pin(async move {
-                    let answer = response.await;
-                    let answer = answer.map_err(|error| connection.error(ApiKey::Produce, &error));
-                    Event::Answered(node_id, parcels, answer)
-                }));
+        let within = timeout + IDLE_INTERVAL;
+        let partitions = parcels
+            .iter()
+            .map(|parcel| TopicPartition::new(Arc::clone(&parcel.topic.name), parcel.partition));
+        let partitions = partitions.collect();
+        let answer = match config.acks {
+            Acks::None => connection
+                .send_unanswered(&request, version)
+                .map(|()| written(connection, wire::unanswered(&parcels), within).boxed()),
+            _ => connection
+                .send_within(&request, version, within)
+                .map(|response| {
+                    let failed = move |error| connection.error(ApiKey::Produce, &error);
+                    response.map_err(failed).boxed()
+                }),
+        };
+        match answer {
+            Ok(answer) => {
+                self.routes.on_sent(node_id, pass.now, partitions);
+                let answered = move |answer| Event::Answered(node_id, parcels, answer);
+                self.events.push(answer.map(answered).boxed());
             }
             Err(error) => self.on_answer(node_id, parcels, Err(error), pass.now),
         }
@@ -230,9 +231,7 @@ impl Sender {
             Ok(response) => wire::hints(&parcels, response),
             Err(_) => Vec::new(),
         };
-        for hint in &hints {
-            client.learn_leader(hint);
-        }
+        client.learn_leaders(&hints);
         let cluster = client.cluster();
         let is_led_elsewhere = |topic: &str, partition: i32| {
             let known = cluster.topics.get(topic)?.partition(partition)?;
@@ -313,6 +312,11 @@ impl Sender {
 
     fn connect(&mut self, node_id: i32) {
         let former = self.routes.connection(node_id);
+        // Without responses, a broker that no longer leads can only say so by closing the connection.
+        if self.shared.config.acks == Acks::None && former.as_ref().is_some_and(|it| it.is_closed())
+        {
+            self.forget_topics();
+        }
         self.routes.on_connecting(node_id);
         let client = self.shared.client.clone();
         self.events.push(Box::pin(async move {
@@ -366,6 +370,23 @@ impl Sender {
             }
         }
     }
+}
+
+/// With `acks=0` a request counts as answered once the kernel has taken it. So a slow link fills the producer's buffer,
+/// which is bounded, and not the connection's queue. It never fails: the broker may have the records, and a second try
+/// would double them.
+async fn written(
+    connection: Arc<BrokerConnection>,
+    response: ProduceResponse,
+    within: Duration,
+) -> Result<ProduceResponse> {
+    if tokio::time::timeout(within, connection.flush())
+        .await
+        .is_err()
+    {
+        connection.close();
+    }
+    Ok(response)
 }
 
 async fn new_identity(client: &Client) -> Result<Identity> {

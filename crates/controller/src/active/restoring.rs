@@ -59,8 +59,8 @@ impl Restoring {
             return Vec::new();
         }
         (self.look_at, self.looked_at) = (None, now);
-        let mut partitions = image.topics().flat_map(metadata::TopicImage::partitions);
-        if !partitions.any(|(_, partition)| partition.lacks_complete_replica()) {
+        let mut partitions = image.offline_partitions();
+        if !partitions.any(|(_, _, partition)| partition.lacks_complete_replica()) {
             self.told = ToldLogs::default();
         }
         let elected = decide::lead_found(image, &self.told, self.may_be_missing(now));

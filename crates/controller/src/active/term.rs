@@ -17,11 +17,16 @@ use super::description::describe_controllers;
 use super::event::{Event, Refusal, Reply};
 use super::mailbox::Message;
 use super::task::ActiveTask;
+use crate::long_work::LongWork;
 use crate::quorum::ProposeError;
 use crate::session::until_refused;
 
 /// The pause before an activation is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
+
+/// A batch takes no further request after this time. On two processors the same thread gives the quorum's signs of life,
+/// and the registration of one broker may change 30,000 partitions.
+const DECIDING_MAX: Duration = Duration::from_millis(30);
 
 /// Why the term of this controller ends or does not begin.
 enum End {
@@ -185,27 +190,43 @@ impl ActiveTask {
         };
         self.engine.on_stall(self.self_check.take_stall(), now);
         batch.set_time(self.clock.wall_ms());
-        let mut next = first;
-        while let Some(message) = next {
-            self.decide(&mut batch, message);
-            next = match batch.has_room() {
-                true => self.mailbox.try_recv().ok(),
-                false => None,
-            };
+        let long_work = LongWork::on(&image);
+        let (needs, has_read_all) = long_work.run(|| self.fill(&mut batch, first, now));
+        if !has_read_all {
+            tokio::task::yield_now().await;
         }
-        let (has_read_all, now) = (self.mailbox.is_empty(), self.clock.monotonic());
-        let needs = self.engine.close_batch(&mut batch, has_read_all, now);
         let done = self.provide(term, offset, needs).await;
         match &done {
             Ok(()) => {
                 let image = self.quorum.published().image();
                 let surely_leads = self.quorum.surely_leads();
                 let now = self.clock.monotonic();
-                self.engine.on_committed(batch, &image, surely_leads, now);
+                long_work.run(|| self.engine.on_committed(batch, &image, surely_leads, now));
             }
             Err(_) => self.engine.on_lost(batch),
         }
         done
+    }
+
+    /// Decides messages while the batch has room, and closes it. Also returns whether no message waits.
+    fn fill(
+        &mut self,
+        batch: &mut Batch,
+        first: Option<Message>,
+        begun: Duration,
+    ) -> (Needs, bool) {
+        let mut next = first;
+        while let Some(message) = next {
+            self.decide(batch, message);
+            let took = self.clock.monotonic().saturating_sub(begun);
+            next = match batch.has_room() && took < DECIDING_MAX {
+                true => self.mailbox.try_recv().ok(),
+                false => None,
+            };
+        }
+        let (has_read_all, now) = (self.mailbox.is_empty(), self.clock.monotonic());
+        let needs = self.engine.close_batch(batch, has_read_all, now);
+        (needs, has_read_all)
     }
 
     fn decide(&mut self, batch: &mut Batch, message: Message) {

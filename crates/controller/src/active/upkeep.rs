@@ -10,6 +10,10 @@ use crate::decide::{self, Offline};
 /// The delay between a change of the cluster and the upkeep that follows it, so that many changes cause only one.
 const FOLLOW_UP: Duration = Duration::from_secs(1);
 
+/// Upkeep looks at each partition without a leader, for half a microsecond. A delay of this much for each keeps that at
+/// 5 % of the controller's time while a whole cluster returns.
+const FOLLOW_UP_PER_OFFLINE: Duration = Duration::from_micros(10);
+
 /// The upkeep that is due.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Due {
@@ -52,7 +56,9 @@ impl Upkeep {
     /// Notes the metadata offset, and schedules a check if it has changed.
     pub(super) fn on_offset(&mut self, offset: MetadataOffset, now: Duration) {
         if offset != self.looked_at && self.follow_up_at.is_none() {
-            self.follow_up_at = Some(now.saturating_add(FOLLOW_UP));
+            let offline = self.offline.waiting_count + self.offline.lost_count;
+            let more = FOLLOW_UP_PER_OFFLINE.saturating_mul(offline.try_into().unwrap_or(u32::MAX));
+            self.follow_up_at = Some(now.saturating_add(FOLLOW_UP.max(more)));
         }
     }
 
@@ -148,6 +154,15 @@ mod tests {
         assert_eq!(upkeep.take_due(7, secs(1002)), Due::default());
         assert!(upkeep.take_due(7, secs(1003)).follow_up);
         assert_eq!(upkeep.next(), secs(1303));
+    }
+
+    #[test]
+    fn a_million_offline_partitions_are_looked_at_every_ten_seconds() {
+        let mut upkeep = upkeep(false);
+        upkeep.take_due(5, secs(1001));
+        upkeep.offline.waiting_count = 1_000_000;
+        upkeep.on_offset(6, secs(1002));
+        assert_eq!(upkeep.next(), secs(1012));
     }
 
     #[test]

@@ -165,6 +165,6 @@ impl Liveness {
 fn may_stop(image: &MetadataImage, broker: NodeId) -> bool {
     let mut others = image.brokers().filter(|other| other.id != broker);
     let has_heirs = others.any(|other| other.is_live());
-    let mut partitions = image.topics().flat_map(metadata::TopicImage::partitions);
-    !has_heirs || partitions.all(|(_index, partition)| partition.leader != Some(broker))
+    let mut partitions = image.partitions_of(broker);
+    !has_heirs || partitions.all(|(_, _, partition)| partition.leader != Some(broker))
 }

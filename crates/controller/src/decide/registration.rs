@@ -223,12 +223,10 @@ fn losses_on_returned_disks(
         return Vec::new();
     }
     let mut records = Vec::new();
-    for topic in image.topics() {
-        for (index, partition) in topic.partitions() {
-            if partition.replicas.contains(&id) && is_back(&partition.directory_of(id)) {
-                let after = after_loss(partition, id, Loss::Unflushed);
-                records.extend(after.and_then(|it| change(topic.id(), index, partition, &it)));
-            }
+    for (topic, index, partition) in image.partitions_of(id) {
+        if is_back(&partition.directory_of(id)) {
+            let after = after_loss(partition, id, Loss::Unflushed);
+            records.extend(after.and_then(|it| change(topic.id(), index, partition, &it)));
         }
     }
     records

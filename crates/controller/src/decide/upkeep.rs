@@ -4,7 +4,7 @@
 use metadata::{
     MetadataImage, MetadataRecord, PartitionRegistration, ResourceKind, TopicImage, derive,
 };
-use types::PartitionIndex;
+use types::{PartitionIndex, TopicId};
 
 use super::elect_leaders::{preferred, unclean};
 use super::partition_change::{change, unclean_change};
@@ -14,7 +14,7 @@ use super::topic_name::{INTERNAL_REPLICATION_FACTOR, is_internal};
 use super::{Settings, ToldLogs};
 
 /// How many partitions one round changes at most. The next round continues.
-const ROUND_MAX: usize = 1_000;
+const ROUND_MAX: usize = 10_000;
 
 const UNCLEAN: &str = "unclean.leader.election.enable";
 
@@ -92,22 +92,23 @@ pub fn elect_unclean(
         own.map_or(all, is_true) && !is_internal(topic.name())
     };
     let mut records = Vec::new();
-    for topic in image.topics().filter(|topic| may(topic)) {
-        for (index, partition) in topic.partitions().filter(|(_, p)| !p.is_online()) {
-            if may_be_missing && partition.awaits_logs() {
-                continue;
-            }
-            let Ok(next) = unclean(image, told, (topic.id(), index), partition) else {
-                continue;
-            };
-            tracing::error!(
-                topic = &**topic.name(), index, leader = ?next.leader,
-                "unclean election: acknowledged records may be lost"
-            );
-            records.extend(unclean_change(topic.id(), index, partition, &next));
-            if records.len() >= ROUND_MAX {
-                return records;
-            }
+    let mut last: Option<(TopicId, bool)> = None;
+    for (topic, index, partition) in image.offline_partitions() {
+        let known = last.filter(|(id, _)| *id == topic.id());
+        let (_, is_allowed) = *last.insert(known.unwrap_or_else(|| (topic.id(), may(topic))));
+        if !is_allowed || (may_be_missing && partition.awaits_logs()) {
+            continue;
+        }
+        let Ok(next) = unclean(image, told, (topic.id(), index), partition) else {
+            continue;
+        };
+        tracing::error!(
+            topic = &**topic.name(), index, leader = ?next.leader,
+            "unclean election: acknowledged records may be lost"
+        );
+        records.extend(unclean_change(topic.id(), index, partition, &next));
+        if records.len() >= ROUND_MAX {
+            break;
         }
     }
     records
@@ -130,17 +131,15 @@ pub fn offline(image: &MetadataImage) -> Offline {
     const EXAMPLES: usize = 5;
     let mut found = Offline::default();
     let mut waiting = Vec::new();
-    for topic in image.topics() {
-        for (index, partition) in topic.partitions().filter(|(_, p)| !p.is_online()) {
-            let is_lost = partition.lacks_complete_replica() && !partition.awaits_logs();
-            let (count, examples) = match is_lost {
-                true => (&mut found.lost_count, &mut found.examples),
-                false => (&mut found.waiting_count, &mut waiting),
-            };
-            *count += 1;
-            if examples.len() < EXAMPLES {
-                examples.push((topic.name().to_string(), index));
-            }
+    for (topic, index, partition) in image.offline_partitions() {
+        let is_lost = partition.lacks_complete_replica() && !partition.awaits_logs();
+        let (count, examples) = match is_lost {
+            true => (&mut found.lost_count, &mut found.examples),
+            false => (&mut found.waiting_count, &mut waiting),
+        };
+        *count += 1;
+        if examples.len() < EXAMPLES {
+            examples.push((topic.name().to_string(), index));
         }
     }
     let room = EXAMPLES.saturating_sub(found.examples.len());

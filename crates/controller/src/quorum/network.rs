@@ -30,9 +30,9 @@ use super::exchanged::Exchanged;
 use super::followers::Followers;
 use super::log_store::{READ_BYTES_MAX, SharedLog};
 use super::peers::{Lane, Peers};
+use super::published::CurrentSnapshot;
 use super::raft_types::{LogId, SnapshotMeta, TypeConfig, Vote, VoterNode};
 use super::runtime::PATIENCE;
-use super::state_machine::CurrentSnapshot;
 use super::tasks::Tasks;
 use super::wire::{
     WireError, entry_to_wire, log_id_to_wire, optional_log_id, required_vote,

@@ -136,7 +136,7 @@ async fn a_decision_made_on_an_old_log_has_no_effect() {
 }
 
 #[tokio::test]
-async fn the_tail_goes_on_from_an_image_when_the_log_is_purged() {
+async fn the_tail_goes_on_from_one_snapshot_for_all_readers_when_the_log_is_purged() {
     let store = Arc::new(MemoryStore::default());
     let quorum = start(&store, alone()).await;
     leader_term(&quorum).await;
@@ -153,10 +153,11 @@ async fn the_tail_goes_on_from_an_image_when_the_log_is_purged() {
     timeout(PATIENCE, quorum.make_snapshot())
         .await
         .expect("a snapshot in time");
-    let TailPiece::Image(image) = quorum.published().tail(0, usize::MAX) else {
-        panic!("the log is purged");
-    };
-    assert_eq!(image.offset() + 1, next);
+    let [first, second] = [0, 1].map(|from| match quorum.published().tail(from, usize::MAX) {
+        TailPiece::Snapshot(offset, data) => (offset, data.as_ptr().addr()),
+        other => panic!("the log is purged: {other:?}"),
+    });
+    assert_eq!((first.0 + 1, first), (next, second));
     assert!(matches!(
         quorum.published().tail(next, usize::MAX),
         TailPiece::Nothing

@@ -162,7 +162,7 @@ mod tests {
         let log = LogStore::new(&Recovered::default(), Arc::new(MemoryStore::default()));
         let unknown = KnownClusterId {
             formatted: None,
-            published: Published::new(Arc::default(), log.shared()),
+            published: Published::new(Arc::default(), log.shared(), Arc::default()),
         };
         for (names_voters, expected) in [(true, encrypted), (false, plain)] {
             let voter = Voter {

@@ -5,9 +5,14 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use metadata::{MetadataImage, MetadataOffset};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::durable::StoredSnapshot;
 use super::log_store::SharedLog;
+
+/// The newest snapshot. The lock is held for a copy of a few words.
+pub(crate) type CurrentSnapshot = Arc<Mutex<Option<StoredSnapshot>>>;
 
 /// The image and the log behind it. Written by the state machine alone; cheap to clone.
 #[derive(Debug, Clone)]
@@ -15,6 +20,7 @@ pub(crate) struct Published {
     image: Arc<ArcSwap<MetadataImage>>,
     offset: watch::Sender<MetadataOffset>,
     log: SharedLog,
+    snapshot: CurrentSnapshot,
 }
 
 /// The next piece of the metadata log for a reader.
@@ -22,19 +28,24 @@ pub(crate) struct Published {
 pub(crate) enum TailPiece {
     /// What consecutive entries bring into effect, from the offset asked for. Never empty.
     Entries(Vec<Bytes>),
-    /// The log does not reach back so far: start from this image.
-    Image(Arc<MetadataImage>),
+    /// The log does not reach back so far: start from the snapshot that ends at this offset. All readers share its bytes.
+    Snapshot(MetadataOffset, Bytes),
     /// The reader has everything.
     Nothing,
 }
 
 impl Published {
-    pub(crate) fn new(image: Arc<MetadataImage>, log: SharedLog) -> Self {
+    pub(crate) fn new(
+        image: Arc<MetadataImage>,
+        log: SharedLog,
+        snapshot: CurrentSnapshot,
+    ) -> Self {
         let (offset, _) = watch::channel(image.offset());
         Self {
             image: Arc::new(ArcSwap::new(image)),
             offset,
             log,
+            snapshot,
         }
     }
 
@@ -62,11 +73,19 @@ impl Published {
             return TailPiece::Nothing;
         }
         // Entries up to the image's offset are applied, so they are committed and stay.
-        let (from, upto) = (to_index(from), to_index(image.offset()));
-        match self.log.read().effects(from, upto, bytes_max) {
-            Some(effects) if !effects.is_empty() => TailPiece::Entries(effects),
-            _ => TailPiece::Image(image),
+        let (first, last) = (to_index(from), to_index(image.offset()));
+        let effects = self.log.read().effects(first, last, bytes_max);
+        if let Some(effects) = effects.filter(|it| !it.is_empty()) {
+            return TailPiece::Entries(effects);
         }
+        // The log is purged only up to a snapshot. One that is being installed comes with the next image.
+        let snapshot = self.snapshot.lock().clone();
+        let piece = snapshot.and_then(|it| {
+            let offset = MetadataOffset::try_from(it.meta.last_log_id?.index).ok()?;
+            let fits = (from..=image.offset()).contains(&offset);
+            fits.then_some(TailPiece::Snapshot(offset, it.data))
+        });
+        piece.unwrap_or(TailPiece::Nothing)
     }
 }
 

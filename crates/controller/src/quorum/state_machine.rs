@@ -18,11 +18,12 @@ use tokio::sync::watch;
 
 use super::durable::{DurableStore, Recovered, StoredSnapshot};
 use super::log_store::Covered;
-use super::published::Published;
+use super::published::{CurrentSnapshot, Published};
 use super::raft_types::{
     Entry, EntryPayload, LogId, Outcome, SnapshotMeta, StorageError, StorageIOError,
     StoredMembership, TypeConfig, effective_records, size_bytes,
 };
+use crate::long_work::LongWork;
 
 /// Owned by openraft, which calls one method at a time.
 #[derive(Debug)]
@@ -50,8 +51,9 @@ struct Snapshots {
     backlog: Arc<Backlog>,
 }
 
-/// The lock is held for a copy of a few words.
-pub(crate) type CurrentSnapshot = Arc<Mutex<Option<StoredSnapshot>>>;
+/// After entries that have changed so many partitions, some 20 ms of work, other tasks run first. On two processors the
+/// same thread answers the leader's signs of life.
+const CHANGES_PER_TURN: usize = 10_000;
 
 /// What was applied since the last snapshot. Relaxed: it only says when to make the next one.
 #[derive(Debug, Default)]
@@ -95,12 +97,13 @@ impl StateMachine {
                 membership: StoredMembership::default(),
             },
         };
+        let current = Arc::new(Mutex::new(recovered.snapshot.clone()));
         Ok(Self {
-            published: Published::new(Arc::clone(&applied.image), log),
+            published: Published::new(Arc::clone(&applied.image), log, Arc::clone(&current)),
             applied,
             snapshots: Snapshots {
                 store,
-                current: Arc::new(Mutex::new(recovered.snapshot.clone())),
+                current,
                 covered: watch::Sender::new(covered(recovered.snapshot.as_ref())),
                 backlog: Arc::default(),
             },
@@ -139,21 +142,24 @@ impl Applied {
         })
     }
 
-    fn apply(&mut self, entry: &Entry) -> Result<Outcome, String> {
+    /// Also returns how many partitions have changed.
+    fn apply(&mut self, entry: &Entry) -> Result<(Outcome, usize), String> {
         let offset = to_offset(entry.log_id.index);
         let records = decode(effective_records(entry))?;
-        let (image, _) = replay(&self.image, offset, &records).map_err(|e| e.to_string())?;
+        let (image, delta) = replay(&self.image, offset, &records).map_err(|e| e.to_string())?;
         self.image = Arc::new(image);
         self.log_id = Some(entry.log_id);
         if let Some(membership) = entry.get_membership() {
             self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
         }
-        Ok(match &entry.payload {
+        let outcome = match &entry.payload {
             EntryPayload::Normal(decision) if !decision.holds_at(&entry.log_id) => Outcome::Void,
             EntryPayload::Normal(_) | EntryPayload::Blank | EntryPayload::Membership(_) => {
                 Outcome::Applied
             }
-        })
+        };
+        let changed_count = delta.topics.values().map(|it| it.partitions.len()).sum();
+        Ok((outcome, changed_count))
     }
 
     fn to_snapshot(&self) -> StoredSnapshot {
@@ -196,7 +202,7 @@ pub(super) fn stored_snapshot(
             last_membership,
             snapshot_id: format!("{term}-{index}"),
         },
-        data: rpc::batch::encode(metadata::snapshot(image)),
+        data: rpc::batch::encode(metadata::snapshot_records(image)),
     }
 }
 
@@ -220,14 +226,22 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut outcomes = Vec::new();
+        let (mut outcomes, mut changed_count) = (Vec::new(), 0);
         for entry in entries {
-            let outcome = self.applied.apply(&entry);
+            if changed_count >= CHANGES_PER_TURN {
+                changed_count = 0;
+                tokio::task::yield_now().await;
+            }
+            let outcome = LongWork::on(&self.applied.image).run(|| self.applied.apply(&entry));
             let failed = |e: String| StorageIOError::apply(entry.log_id, AnyError::error(e));
-            outcomes.push(outcome.map_err(failed)?);
+            let (outcome, count) = outcome.map_err(failed)?;
+            outcomes.push(outcome);
+            changed_count += count;
             self.snapshots.backlog.add(&entry);
         }
-        self.published.publish(Arc::clone(&self.applied.image));
+        // This frees what only the former image held.
+        let image = &self.applied.image;
+        LongWork::on(image).run(|| self.published.publish(Arc::clone(image)));
         Ok(outcomes)
     }
 
@@ -253,7 +267,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         };
         let read_error =
             |e: String| StorageIOError::read_snapshot(Some(meta.signature()), AnyError::error(e));
-        let applied = Applied::from_snapshot(meta, stored.data.clone());
+        let read = stored.clone();
+        let applied = run_blocking(move || Applied::from_snapshot(&read.meta, read.data)).await?;
         let applied = applied.map_err(|error| {
             self.snapshots.covered.send_replace(Covered::Failed);
             read_error(error)

@@ -1,11 +1,9 @@
 //! Streams committed metadata to one reader, from an offset on, without end.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metadata::{MetadataImage, MetadataOffset};
-use rpc::batch;
+use metadata::MetadataOffset;
 use rpc::proto::control::v1::{
     Entries, Position, SnapshotChunk, TailResponse, tail_response::Event,
 };
@@ -20,7 +18,7 @@ const PIECE_BYTES: usize = 1 << 20;
 
 type Sender = mpsc::Sender<Result<TailResponse, Status>>;
 
-/// The stream of one reader. It reads from the published log and image and keeps only its offset, so a slow reader
+/// The stream of one reader. It reads from the published log and snapshot and keeps only its offset, so a slow reader
 /// costs no memory.
 #[derive(Debug)]
 pub(super) struct TailStream {
@@ -78,7 +76,7 @@ impl TailStream {
                     was_empty = false;
                     self.send_entries(batches).await?;
                 }
-                TailPiece::Image(image) => self.send_image(image).await?,
+                TailPiece::Snapshot(offset, data) => self.send_snapshot(offset, data).await?,
             }
         }
         if was_empty {
@@ -100,22 +98,7 @@ impl TailStream {
         self.send(Event::Entries(entries)).await
     }
 
-    async fn send_image(&mut self, image: Arc<MetadataImage>) -> Result<(), Gone> {
-        let offset = image.offset();
-        let mut encoding =
-            tokio::task::spawn_blocking(move || batch::encode(metadata::snapshot(&image)));
-        let mut rest = loop {
-            match timeout(self.idle_interval, &mut encoding).await {
-                Ok(encoded) => break encoded.map_err(|_stopping| Gone)?,
-                // A large image takes a while to encode. The position is sent meanwhile, so that the reader knows
-                // that the stream is alive.
-                Err(_elapsed) => {
-                    let high_watermark = offset;
-                    self.send(Event::Position(Position { high_watermark }))
-                        .await?;
-                }
-            }
-        };
+    async fn send_snapshot(&mut self, offset: MetadataOffset, mut rest: Bytes) -> Result<(), Gone> {
         loop {
             let data = rest.split_to(rest.len().min(PIECE_BYTES));
             let last = rest.is_empty();

@@ -31,6 +31,7 @@ mod query;
 mod reconcile;
 mod refusal;
 mod regex;
+mod remembered;
 mod request;
 mod state;
 mod upgrade;
@@ -146,24 +147,38 @@ pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
     }
 }
 
+/// The topics that have changed, put together once for all groups.
+pub(crate) struct ChangedTopics<'a> {
+    names: BTreeSet<&'a str>,
+    has_come_or_gone: bool,
+}
+
+impl<'a> ChangedTopics<'a> {
+    pub(crate) fn of(delta: &'a Delta) -> Self {
+        let topics = || delta.topics.values();
+        Self {
+            names: topics().map(|topic| &*topic.name).collect(),
+            has_come_or_gone: topics().any(|topic| topic.change != Change::Changed),
+        }
+    }
+}
+
 /// Topics changed. A group that reads one of them is looked at soon, each by itself: a change that
 /// concerns a thousand groups should not be one step.
-pub(crate) fn on_topics(slot: &mut Slot, id: &GroupId, env: &mut Env<'_>, delta: &Delta) {
+pub(crate) fn on_topics(
+    slot: &mut Slot,
+    id: &GroupId,
+    env: &mut Env<'_>,
+    changed: &ChangedTopics<'_>,
+) {
     let Slot::Consumer(group) = slot else {
         return;
     };
     if group.members.is_empty() {
         return;
     }
-    let reads_any = delta
-        .topics
-        .values()
-        .any(|topic| group.is_subscribed_to(&topic.name));
-    let has_come_or_gone = || {
-        let mut topics = delta.topics.values();
-        topics.any(|topic| topic.change != Change::Changed)
-    };
-    let may_match = !group.expressions.is_empty() && has_come_or_gone();
+    let reads_any = group.is_subscribed_to_any(&changed.names);
+    let may_match = !group.expressions.is_empty() && changed.has_come_or_gone;
     let mut work = Work { id, group, env };
     if reads_any {
         work.assign_soon();

@@ -5,10 +5,6 @@
 //! begins no count is a brace, and inside brackets `[`, `&&` and `~~` mean only themselves. An
 //! expression has to match a whole name.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use metadata::MetadataImage;
 use regex::bytes::{Regex, RegexBuilder};
 
 /// Largest compiled expression.
@@ -102,19 +98,6 @@ fn is_count(rest: &str) -> bool {
         Some((min, max)) => is_number(min) && (max.is_empty() || is_number(max)),
         None => is_number(inside),
     })
-}
-
-/// The names of all topics that match. One that does not compile matches nothing: it was refused when
-/// a member brought it, so it can only come from a log that another server wrote.
-pub(crate) fn resolve(expression: &str, image: &MetadataImage) -> BTreeSet<Arc<str>> {
-    let Ok(regex) = compile(expression) else {
-        return BTreeSet::new();
-    };
-    image
-        .topics()
-        .filter(|topic| regex.is_match(topic.name().as_bytes()))
-        .map(|topic| Arc::clone(topic.name()))
-        .collect()
 }
 
 #[cfg(test)]

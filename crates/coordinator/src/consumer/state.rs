@@ -16,6 +16,7 @@ use protocol::data::consumer_group_target_assignment_member::ConsumerGroupTarget
 use types::{PartitionIndex, TimestampMs, TopicId};
 
 use super::member::{About, Current, Member, own};
+use super::remembered::Remembered;
 use crate::assignor::Assignment;
 use crate::record::ConsumerPart;
 
@@ -49,6 +50,7 @@ pub struct Group {
     pub(crate) expressions: BTreeMap<Arc<str>, usize>,
     /// Who has each partition, or is still giving it up.
     owners: HashMap<(TopicId, PartitionIndex), Arc<str>>,
+    pub(crate) remembered: Remembered,
 }
 
 /// What a regular expression matched.
@@ -75,6 +77,7 @@ impl Default for Group {
             names: BTreeMap::new(),
             expressions: BTreeMap::new(),
             owners: HashMap::new(),
+            remembered: Remembered::default(),
         }
     }
 }
@@ -115,6 +118,18 @@ impl Group {
                 let matched = self.matched.get(expression);
                 matched.is_some_and(|matched| matched.topics.contains(topic))
             })
+    }
+
+    /// Whether any member subscribed one of these topics. Walks the shorter of the two lists.
+    pub(crate) fn is_subscribed_to_any(&self, topics: &BTreeSet<&str>) -> bool {
+        let matched_count: usize = self.matched.values().map(|it| it.topics.len()).sum();
+        match topics.len() <= self.names.len() + matched_count {
+            true => topics.iter().any(|topic| self.is_subscribed_to(topic)),
+            false => self
+                .subscribed()
+                .iter()
+                .any(|topic| topics.contains(&***topic)),
+        }
     }
 
     /// Whether the member subscribed the topic.

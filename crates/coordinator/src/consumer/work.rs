@@ -13,7 +13,7 @@ use types::TopicId;
 use super::member::{State, word};
 use super::reconcile::Step;
 use super::state::Group;
-use super::{assign, chosen, hash, regex};
+use super::{assign, chosen};
 use crate::env::Env;
 use crate::record::{ConsumerPart, GroupId, Record};
 use crate::timers::{TimerKey, TimerKind};
@@ -38,7 +38,9 @@ impl Work<'_, '_> {
 
     /// Raises the group epoch if it has to be, or if topics are not what they were.
     pub(crate) fn raise_epoch(&mut self, has_to: bool) {
-        let metadata_hash = hash::of_topics(self.group.subscribed(), self.env.image);
+        let mut remembered = std::mem::take(&mut self.group.remembered);
+        let metadata_hash = remembered.hash_of(&self.group.subscribed(), self.env.image);
+        self.group.remembered = remembered;
         if !has_to && metadata_hash == self.group.metadata_hash {
             return;
         }
@@ -109,9 +111,9 @@ impl Work<'_, '_> {
     /// Matches an expression against all topics and writes what it found, if it is new. Returns about how
     /// many bytes that took.
     pub(crate) fn match_topics(&mut self, expression: &Arc<str>) -> usize {
-        let topics = regex::resolve(expression, self.env.image);
+        let topics = self.group.remembered.matching(expression, self.env.image);
         let known = self.group.matched.get(expression);
-        if known.is_some_and(|known| known.topics == topics) {
+        if known.is_some_and(|known| known.topics == *topics) {
             return 0;
         }
         let names = topics.iter().map(|topic| topic.len());
@@ -246,9 +248,11 @@ impl Work<'_, '_> {
 
     /// Drops what an expression matched if no member subscribes it any more.
     pub(crate) fn forget_expression(&mut self, expression: Arc<str>) {
-        if !self.group.expressions.contains_key(&expression)
-            && self.group.matched.contains_key(&expression)
-        {
+        if self.group.expressions.contains_key(&expression) {
+            return;
+        }
+        self.group.remembered.forget(&expression);
+        if self.group.matched.contains_key(&expression) {
             self.write(ConsumerPart::Regex(expression, None));
         }
     }

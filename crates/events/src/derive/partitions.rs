@@ -152,8 +152,6 @@ fn without<'a>(nodes: &'a [NodeId], others: &'a [NodeId]) -> impl Iterator<Item 
 
 /// Whether every replica of the broker is in sync, apart from those that moves are adding.
 fn is_in_sync(image: &MetadataImage, id: NodeId) -> bool {
-    let mut partitions = image.topics().flat_map(|topic| topic.partitions());
-    partitions.all(|(_, it)| {
-        it.isr.contains(&id) || !it.replicas.contains(&id) || it.adding_replicas.contains(&id)
-    })
+    let mut partitions = image.partitions_of(id);
+    partitions.all(|(_, _, it)| it.isr.contains(&id) || it.adding_replicas.contains(&id))
 }

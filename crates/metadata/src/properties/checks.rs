@@ -24,6 +24,24 @@ pub(super) fn check_image(image: &MetadataImage) {
     assert_eq!(image.acls().iter().count(), image.acls().len());
     assert_eq!(image.token_ids.len(), image.token_count());
     assert_eq!(partition_count, image.partition_count());
+    check_index(image);
+}
+
+/// The index finds what a walk over all partitions does.
+fn check_index(image: &MetadataImage) {
+    let walk = |is_wanted: &dyn Fn(&PartitionRegistration) -> bool| {
+        let all = image.topics.values().flat_map(|topic| {
+            let partitions = topic.partitions();
+            partitions.map(move |(index, partition)| (topic, index, partition))
+        });
+        all.filter(|(_, _, it)| is_wanted(it)).collect::<Vec<_>>()
+    };
+    let offline = Vec::from_iter(image.offline_partitions());
+    assert_eq!(offline, walk(&|it| !it.is_online()));
+    for broker in (0..10).map(NodeId) {
+        let own = Vec::from_iter(image.partitions_of(broker));
+        assert_eq!(own, walk(&|it| it.replicas.contains(&broker)));
+    }
 }
 
 fn check_liveness(image: &MetadataImage, topic: &TopicImage, partition: &PartitionRegistration) {

@@ -6,7 +6,7 @@ use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
 use super::{Misfit, Replay, convert};
 use crate::derive::{self, Restart, World};
-use crate::{BrokerRegistration, Change, PartitionRegistration, TopicImage, v1};
+use crate::{BrokerRegistration, Change, PartitionRegistration, v1};
 
 impl Replay {
     pub(super) fn on_register_broker(&mut self, body: &v1::RegisterBroker) -> Result<(), Misfit> {
@@ -24,7 +24,7 @@ impl Replay {
                 former: known.as_ref().map(|former| former.log_dirs.as_slice()),
                 log_dirs: &broker.log_dirs,
             };
-            self.derive(|world, topic, partition| {
+            self.derive_for(id, |world, topic, partition| {
                 derive::after_restart(world, topic, partition, restart)
             });
         }
@@ -128,15 +128,31 @@ impl Replay {
         Ok((**known).clone())
     }
 
-    /// Derives the leaders and ISRs of all partitions after a broker was fenced, unfenced or lost a disk.
+    /// Derives the leaders and ISRs of its partitions after a broker was fenced, unfenced or lost a disk.
     fn on_liveness(&mut self, broker: NodeId) {
-        self.derive(|world, topic, partition| {
+        self.derive_for(broker, |world, topic, partition| {
             if world.is_live(partition, broker) {
                 derive::after_unfence(world, topic, partition, broker)
             } else {
                 derive::after_fence(world, topic, partition, broker)
             }
         });
+    }
+
+    /// Applies a pure function to the partitions that have this broker among their replicas.
+    pub(super) fn derive_for(
+        &mut self,
+        broker: NodeId,
+        next: impl Fn(World<'_>, &str, &PartitionRegistration) -> Option<PartitionRegistration>,
+    ) {
+        let world = World::of(&self.image);
+        let own = self.image.partitions_of(broker);
+        let changed = own.filter_map(|(topic, index, partition)| {
+            Some(((topic.id, index), next(world, &topic.name, partition)?))
+        });
+        for (key, partition) in changed.collect::<Vec<_>>() {
+            self.put_partition(key, partition);
+        }
     }
 
     /// Applies a pure function to every partition of the cluster. This visits all of them (10,000 take about a
@@ -165,26 +181,8 @@ impl Replay {
             .partitions()
             .filter_map(|(index, partition)| Some((index, next(world, &topic.name, partition)?)))
             .collect();
-        if !changed.is_empty() {
-            let topic = topic.clone();
-            self.put_partitions(topic, changed);
-        }
-    }
-
-    /// Replaces existing partitions of a topic.
-    pub(super) fn put_partitions(
-        &mut self,
-        mut topic: TopicImage,
-        changed: Vec<(PartitionIndex, PartitionRegistration)>,
-    ) {
         for (index, partition) in changed {
-            debug_assert_eq!(partition.validate(), Ok(()));
-            let slot = usize::try_from(index).ok();
-            if let Some(slot) = slot.and_then(|slot| topic.partitions.get_mut(slot)) {
-                *slot = Arc::new(partition);
-                self.delta.on_partition(topic.id, &topic.name, index);
-            }
+            self.put_partition((topic_id, index), partition);
         }
-        self.image.topics.insert(topic.id, topic);
     }
 }

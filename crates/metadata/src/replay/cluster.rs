@@ -79,7 +79,9 @@ impl Replay {
         };
         // When draining ends nothing changes at once: a preferred election brings the leaderships back.
         if self.image.is_draining(broker) {
-            self.derive(|world, _topic, partition| derive::after_drain(world, partition, broker));
+            self.derive_for(broker, |world, _topic, partition| {
+                derive::after_drain(world, partition, broker)
+            });
         }
     }
 

@@ -6,6 +6,8 @@ use types::{LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::{Misfit, Replay, convert};
 use crate::image::collision_key;
+use crate::index::Key;
+use crate::topic::placement_of;
 use crate::{Change, ConfigResource, PartitionRegistration, ResourceKind, TopicImage, v1};
 
 impl Replay {
@@ -45,6 +47,10 @@ impl Replay {
                 next: topic.partitions.len(),
             });
         }
+        let placement = placement_of(body.index, &partition.replicas);
+        topic.placement = topic.placement.wrapping_add(placement);
+        let key = (topic_id, body.index);
+        self.image.index.on_change(key, None, Some(&partition));
         topic.partitions.push_back(Arc::new(partition));
         let name = Arc::clone(&topic.name);
         self.image.partition_count += 1;
@@ -61,9 +67,28 @@ impl Replay {
         let partition = partition.ok_or(Misfit::UnknownPartition { topic_id, index })?;
         let next = changed_partition(partition, body)?;
         check(topic_id, index, &next)?;
-        let topic = topic.clone();
-        self.put_partitions(topic, vec![(index, next)]);
+        self.put_partition((topic_id, index), next);
         Ok(())
+    }
+
+    /// Replaces a partition that exists.
+    pub(super) fn put_partition(&mut self, key: Key, next: PartitionRegistration) {
+        debug_assert_eq!(next.validate(), Ok(()));
+        let (topic_id, index) = key;
+        let Some(topic) = self.image.topics.get_mut(&topic_id) else {
+            return;
+        };
+        let slot = usize::try_from(index).ok();
+        let Some(slot) = slot.and_then(|slot| topic.partitions.get_mut(slot)) else {
+            return;
+        };
+        if slot.replicas != next.replicas {
+            let [old, new] = [&slot.replicas, &next.replicas].map(|it| placement_of(index, it));
+            topic.placement = topic.placement.wrapping_sub(old).wrapping_add(new);
+        }
+        self.image.index.on_change(key, Some(slot), Some(&next));
+        *slot = Arc::new(next);
+        self.delta.on_partition(topic_id, &topic.name, index);
     }
 
     pub(super) fn on_remove_topic(&mut self, body: &v1::RemoveTopic) -> Result<(), Misfit> {
@@ -77,6 +102,11 @@ impl Replay {
             self.image.topic_collisions.remove(&key);
         }
         self.image.partition_count -= topic.partitions.len();
+        for (index, partition) in topic.partitions() {
+            self.image
+                .index
+                .on_change((id, index), Some(partition), None);
+        }
         self.remove_configs(ResourceKind::Topic, &topic.name);
         self.delta.on_topic(id, &topic.name, Change::Removed);
         Ok(())

@@ -20,5 +20,6 @@ families! {
     CERTIFICATE_EXPIRY Gauge "raudal_certificate_expiry_timestamp_seconds" ["listener"] "When the listener's certificate expires, in seconds since 1970.";
     FETCH_SESSIONS Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" [] "Fetch sessions that the broker keeps.";
     BUDGET_USED Gauge "raudal_memory_budget_used_bytes" ["budget", "listener"] "Memory in use for requests (by listener), responses, or replication.";
+    FETCHES_CUT_SHORT Counter "raudal_fetches_cut_short_total" [] "Fetches that got fewer records than there were, because responses that other clients had not read used up the budget.";
     BUDGET_LIMIT Gauge "raudal_memory_budget_limit_bytes" ["budget", "listener"] "Memory that may be used for requests (by listener), responses, or replication.";
 }

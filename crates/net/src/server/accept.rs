@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, warn};
 
+use super::bulk::BulkQueue;
 use super::connection::{Connection, End, Shared};
 use super::encrypted::{self, Newcomer};
 use super::gate::Gate;
@@ -79,6 +80,7 @@ impl<S: Service> Server<S> {
             budgets,
             counters: Arc::clone(&counters),
             pool: Arc::new(BufferPool::new()),
+            bulk: BulkQueue::default(),
             accepts_preface: false,
             may_rest: true,
             gate: None,
@@ -524,7 +526,7 @@ mod tests {
             has_delegation_token: false,
         };
         let task = server.run(stream, context, History::NEW, CancellationToken::new());
-        assert!(size_of_val(&task) <= 720, "{}", size_of_val(&task));
+        assert!(size_of_val(&task) <= 768, "{}", size_of_val(&task));
         assert!(size_of::<Resting>() <= 72);
     }
 

@@ -2,6 +2,15 @@
 
 use crate::budget::Budgets;
 
+/// What one request in flight counts for.
+#[derive(Clone, Copy)]
+pub(super) struct Charge {
+    /// Its frame, which counts for the limit of the connection until the request is answered.
+    frame_bytes: usize,
+    /// The part of that which is charged to the listener.
+    held_bytes: usize,
+}
+
 /// The bytes that this connection has charged to the listener's budgets. Dropping it gives them back.
 pub(super) struct Charges {
     budgets: Budgets,
@@ -9,8 +18,8 @@ pub(super) struct Charges {
     admitted_bytes: Option<usize>,
     /// Bytes of the requests that wait for their response.
     pub(super) in_flight_bytes: usize,
-    /// The part of them that is charged to the budget for large frames.
-    in_flight_large_bytes: usize,
+    /// What they hold of the budget for small frames, and of that for large ones.
+    held_bytes: [usize; 2],
 }
 
 impl Charges {
@@ -19,7 +28,7 @@ impl Charges {
             budgets,
             admitted_bytes: None,
             in_flight_bytes: 0,
-            in_flight_large_bytes: 0,
+            held_bytes: [0; 2],
         }
     }
 
@@ -36,23 +45,37 @@ impl Charges {
         self.admitted_bytes.is_some()
     }
 
-    /// Counts the frame that was read as in flight. Returns its bytes, to be passed to [`Self::release`].
-    pub(super) fn dispatched(&mut self) -> usize {
-        let bytes = self.admitted_bytes.take().unwrap_or(0);
-        self.in_flight_bytes += bytes;
-        if Budgets::is_large(bytes) {
-            self.in_flight_large_bytes += bytes;
+    /// Counts the frame that was read as in flight, until [`Self::release`].
+    pub(super) fn dispatched(&mut self) -> Charge {
+        let frame_bytes = self.admitted_bytes.take().unwrap_or(0);
+        self.in_flight_bytes += frame_bytes;
+        *self.held_of(frame_bytes) += frame_bytes;
+        Charge {
+            frame_bytes,
+            held_bytes: frame_bytes,
         }
-        bytes
+    }
+
+    /// Gives back to the listener all of a request's bytes but these.
+    pub(super) fn keep_only(&mut self, charge: &mut Charge, held_bytes: usize) {
+        let freed_bytes = charge.held_bytes.saturating_sub(held_bytes);
+        charge.held_bytes -= freed_bytes;
+        *self.held_of(charge.frame_bytes) -= freed_bytes;
+        self.budgets.of(charge.frame_bytes).release(freed_bytes);
     }
 
     /// Gives back the bytes of a request that was answered.
-    pub(super) fn release(&mut self, bytes: usize) {
-        self.in_flight_bytes -= bytes;
-        if Budgets::is_large(bytes) {
-            self.in_flight_large_bytes -= bytes;
+    pub(super) fn release(&mut self, mut charge: Charge) {
+        self.in_flight_bytes -= charge.frame_bytes;
+        self.keep_only(&mut charge, 0);
+    }
+
+    const fn held_of(&mut self, frame_bytes: usize) -> &mut usize {
+        let [small, large] = &mut self.held_bytes;
+        match Budgets::is_large(frame_bytes) {
+            true => large,
+            false => small,
         }
-        self.budgets.of(bytes).release(bytes);
     }
 }
 
@@ -61,8 +84,8 @@ impl Drop for Charges {
         if let Some(bytes) = self.admitted_bytes.take() {
             self.budgets.of(bytes).release(bytes);
         }
-        let small_bytes = self.in_flight_bytes - self.in_flight_large_bytes;
+        let [small_bytes, large_bytes] = self.held_bytes;
         self.budgets.small.release(small_bytes);
-        self.budgets.large.release(self.in_flight_large_bytes);
+        self.budgets.large.release(large_bytes);
     }
 }

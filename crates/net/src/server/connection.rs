@@ -22,7 +22,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::charges::Charges;
+use super::bulk::{self, BulkQueue};
+use super::charges::{Charge, Charges};
 use super::counters::Counters;
 use super::gate::{self, Entry, Gate, Visitor};
 use super::refused::{Head, log_refused_login, log_refused_node};
@@ -88,6 +89,7 @@ pub(super) struct Shared {
     pub(super) budgets: Budgets,
     pub(super) counters: Arc<Counters>,
     pub(super) pool: Arc<BufferPool>,
+    pub(super) bulk: BulkQueue,
     pub(super) accepts_preface: bool,
     /// Whether silent connections give up their task.
     pub(super) may_rest: bool,
@@ -104,6 +106,8 @@ pub(super) struct Connection<IO, S> {
     outbox: Outbox,
     /// Requests in flight, oldest first.
     slots: VecDeque<Slot>,
+    /// Bytes of the responses among them that wait for an earlier one.
+    held_back_bytes: usize,
     charges: Charges,
     /// Set while the listener's memory budget is used up.
     waiting_for_budget: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
@@ -127,7 +131,7 @@ enum Stage {
 
 /// A request in flight. Its place in the queue is the place of its response.
 struct Slot {
-    charged_bytes: usize,
+    charge: Charge,
     reply: Pending,
 }
 
@@ -175,6 +179,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             frames,
             outbox: Outbox::default(),
             slots: VecDeque::new(),
+            held_back_bytes: 0,
             charges: Charges::new(shared.budgets.clone()),
             visitor: shared.gate.as_ref().map(|_| Box::default()),
             shared,
@@ -191,13 +196,17 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     pub(super) async fn run(&mut self, stop: &CancellationToken) -> End {
         let mut stopped = std::pin::pin!(stop.cancelled());
         let mut timer = std::pin::pin!(sleep_until(self.deadline()));
+        let mut place = bulk::Place::default();
         poll_fn(|cx| {
+            let _permit = ready!(place.poll_turn(cx));
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
             }
-            if let Poll::Ready(end) = self.poll_turns(cx) {
+            let mut turn = Turn::default();
+            if let Poll::Ready(end) = self.poll_turns(&mut turn, cx) {
                 return Poll::Ready(end);
             }
+            place.on_turn(turn.moved_bytes, &self.shared.bulk);
             self.poll_timer(timer.as_mut(), cx)
         })
         .await
@@ -223,16 +232,15 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     }
 
     /// Reads, dispatches and writes until it has to wait.
-    fn poll_turns(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        let mut turn = Turn::default();
+    fn poll_turns(&mut self, turn: &mut Turn, cx: &mut Context<'_>) -> Poll<End> {
         loop {
-            let next = match self.dispatch_buffered(&mut turn, cx) {
+            let next = match self.dispatch_buffered(turn, cx) {
                 Ok(next) => next,
                 Err(reason) => return Poll::Ready(End::Closed(reason)),
             };
             self.resume_deferred(cx);
             self.complete_replies(cx);
-            if let Err(error) = self.flush(cx) {
+            if let Err(error) = self.flush(turn, cx) {
                 return Poll::Ready(End::Closed(error.into()));
             }
             let was_paused = self.poll_pause(cx);
@@ -252,7 +260,10 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                 }
                 Next::Read => match ready!(self.frames.poll_read(&mut self.io, cx)) {
                     Ok(0) => return Poll::Ready(End::Closed(CloseReason::Peer)),
-                    Ok(_) => self.last_traffic = Instant::now(),
+                    Ok(bytes) => {
+                        turn.moved_bytes += bytes;
+                        self.last_traffic = Instant::now();
+                    }
                     Err(error) => return Poll::Ready(End::Closed(error.into())),
                 },
             }
@@ -294,7 +305,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     }
 
     fn dispatch(&mut self, frame: Bytes) {
-        let charged_bytes = self.charges.dispatched();
+        let charge = self.charges.dispatched();
         let head = Head::of(&frame);
         let reply = match self.visitor {
             None => self.service.dispatch(&self.context, frame),
@@ -303,29 +314,33 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         if let Reply::Close(reason) = reply {
             head.log_refused(&self.context, reason);
         }
-        self.queue(reply, charged_bytes);
+        self.queue(reply, charge);
     }
 
     /// Gives a reply its place behind those in flight.
-    fn queue(&mut self, reply: Reply, charged_bytes: usize) {
+    fn queue(&mut self, reply: Reply, mut charge: Charge) {
         let reply = match reply {
             Reply::Now(answer) if self.slots.is_empty() => {
                 self.push(answer);
-                return self.charges.release(charged_bytes);
+                return self.charges.release(charge);
             }
-            Reply::Now(answer) => Pending::Ready(answer),
+            Reply::Now(answer) => {
+                self.held_back_bytes += answer.frame.len();
+                Pending::Ready(answer)
+            }
             Reply::Later(future) => Pending::Later(future),
+            Reply::Waiting { held_bytes, answer } => {
+                self.charges.keep_only(&mut charge, held_bytes);
+                Pending::Later(answer)
+            }
             Reply::Deferred(future) => Pending::Deferred(future),
-            Reply::None => return self.charges.release(charged_bytes),
+            Reply::None => return self.charges.release(charge),
             Reply::Close(reason) => {
                 self.stage = Stage::Closing(Some(reason));
-                return self.charges.release(charged_bytes);
+                return self.charges.release(charge);
             }
         };
-        self.slots.push_back(Slot {
-            charged_bytes,
-            reply,
-        });
+        self.slots.push_back(Slot { charge, reply });
     }
 
     /// Goes on with the request that holds up the later ones, if there is one.
@@ -334,9 +349,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             && let Pending::Deferred(future) = &mut slot.reply
             && let Poll::Ready(reply) = future.as_mut().poll(cx)
         {
-            let charged_bytes = slot.charged_bytes;
+            let charge = slot.charge;
             self.slots.pop_back();
-            self.queue(reply, charged_bytes);
+            self.queue(reply, charge);
         }
     }
 
@@ -434,14 +449,17 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     fn complete_replies(&mut self, cx: &mut Context<'_>) {
         while let Some(slot) = self.slots.front_mut() {
             let polled = match &mut slot.reply {
-                Pending::Ready(answer) => Poll::Ready(Some(std::mem::take(answer))),
+                Pending::Ready(answer) => {
+                    self.held_back_bytes -= answer.frame.len();
+                    Poll::Ready(Some(std::mem::take(answer)))
+                }
                 Pending::Later(future) => future.as_mut().poll(cx),
                 Pending::Deferred(_) => Poll::Pending,
             };
             let Poll::Ready(reply) = polled else {
                 return;
             };
-            self.charges.release(slot.charged_bytes);
+            self.charges.release(slot.charge);
             self.slots.pop_front();
             match reply {
                 Some(answer) => self.push(answer),
@@ -454,8 +472,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     /// missing, and without it clients cannot match the later ones.
     fn abandon(&mut self, reason: &'static str) {
         self.stage = Stage::Closing(Some(reason));
+        self.held_back_bytes = 0;
         for slot in self.slots.drain(..) {
-            self.charges.release(slot.charged_bytes);
+            self.charges.release(slot.charge);
         }
     }
 
@@ -476,13 +495,14 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     }
 
     /// Writes as much as the socket accepts.
-    fn flush(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
+    fn flush(&mut self, turn: &mut Turn, cx: &mut Context<'_>) -> io::Result<()> {
         if self.outbox.is_empty() {
             return Ok(());
         }
         let before = self.outbox.queued_bytes();
         let polled = self.outbox.poll_flush(&mut self.io, cx);
         if self.outbox.queued_bytes() < before {
+            turn.moved_bytes += before - self.outbox.queued_bytes();
             self.last_traffic = Instant::now();
         }
         match polled {
@@ -506,7 +526,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             && !self.is_deferring()
             && self.slots.len() < limits.max_in_flight_count
             && self.charges.in_flight_bytes < limits.max_in_flight_bytes
-            && self.outbox.queued_bytes() < limits.max_unsent_bytes
+            && self.outbox.queued_bytes() + self.held_back_bytes < limits.max_unsent_bytes
     }
 
     fn is_done(&self) -> bool {
@@ -530,6 +550,8 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         let patience = if self.is_mid_frame() {
             limits.stall.min(limits.idle)
         } else if self.shared.may_rest
+            && self.frames.peek().is_empty()
+            && !self.visitor.as_ref().is_some_and(|it| it.is_logging_in())
             && self.outbox.is_empty()
             && self.waiting_for_budget.is_none()
             && self.paused.is_none()
@@ -599,11 +621,13 @@ impl<IO, S> fmt::Debug for Connection<IO, S> {
     }
 }
 
-/// What a connection has dispatched since its task last yielded.
+/// What a connection has done since its task last yielded.
 #[derive(Default)]
 struct Turn {
     frames_count: usize,
     frames_bytes: usize,
+    /// Read and written.
+    moved_bytes: usize,
 }
 
 impl Turn {

@@ -54,6 +54,11 @@ impl Visitor {
         self.login.as_ref().is_some_and(|attempt| attempt.is_bare)
     }
 
+    /// Whether a login is under way. A connection that rests would forget how far it has come.
+    pub(super) const fn is_logging_in(&self) -> bool {
+        self.login.is_some()
+    }
+
     /// Whether its session is over.
     pub(super) fn is_over(&self) -> bool {
         self.until.is_some_and(|until| until <= Instant::now())

@@ -10,6 +10,7 @@
 mod accept;
 mod arrivals;
 mod bind;
+mod bulk;
 mod charges;
 mod connection;
 mod counters;

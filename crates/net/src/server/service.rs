@@ -80,6 +80,14 @@ pub enum Reply {
     Now(Answer),
     /// Completed later. Dropped if the connection ends before.
     Later(ReplyFuture),
+    /// As [`Reply::Later`], for a request that waits for replicas or other clients and keeps no part of its frame. Only
+    /// what it holds stays charged to the listener, so that a slow follower does not keep other requests from being read.
+    Waiting {
+        /// About how much memory the wait takes.
+        held_bytes: usize,
+        /// The response.
+        answer: ReplyFuture,
+    },
     /// The request cannot take effect yet. The future is polled at once, and no later request of the connection is
     /// dispatched before it has returned the reply: records that wait for their transaction are not overtaken.
     Deferred(DeferredReply),
@@ -94,6 +102,7 @@ impl fmt::Debug for Reply {
         match self {
             Self::Now(_) => f.write_str("Now"),
             Self::Later(_) => f.write_str("Later"),
+            Self::Waiting { .. } => f.write_str("Waiting"),
             Self::Deferred(_) => f.write_str("Deferred"),
             Self::None => f.write_str("None"),
             Self::Close(reason) => f.debug_tuple("Close").field(reason).finish(),

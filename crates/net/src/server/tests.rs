@@ -21,6 +21,7 @@ use std::sync::Arc;
 
 mod counts;
 mod encrypted;
+mod fairness;
 mod gate;
 mod handed_over;
 mod resting;
@@ -66,6 +67,10 @@ impl Service for TestService {
                     async move { receiver.await.ok().map(Answer::from) },
                 ))
             }
+            Some(b'w') => Reply::Waiting {
+                held_bytes: 10,
+                answer: Box::pin(std::future::pending()),
+            },
             Some(b'D') => {
                 let (sender, receiver) = oneshot::channel();
                 self.waiting.lock().insert(frame[1], sender);
@@ -76,6 +81,10 @@ impl Service for TestService {
                 }))
             }
             Some(b'0') => Reply::None,
+            Some(b's') => {
+                std::thread::park_timeout(Duration::from_millis(10));
+                Reply::None
+            }
             Some(b'c') => Reply::Close("told to"),
             Some(b'p') => panic!("told to"),
             Some(b'b') => Reply::Now(reply_to(&vec![0; 1 << 20]).into()),

@@ -9,6 +9,9 @@ use super::{LogDirs, SharedLog};
 use crate::compact::{CleanOptions, CleanReport, Pace, Stopped, clean};
 use crate::{Dirtiness, Error};
 
+/// Up to so many logs in a directory, the clean offsets are written after each compaction. That looks at all of them.
+const FEW_LOGS_MAX: usize = 1000;
+
 /// A log that needs compaction.
 #[derive(Debug, Clone)]
 pub struct Dirty {
@@ -65,8 +68,8 @@ impl LogDirs {
         dirty
     }
 
-    /// Compacts a log; see [`clean`]. The new clean offset is durable on return. If it cannot be written, the next
-    /// start compacts more than necessary.
+    /// Compacts a log; see [`clean`]. The new clean offset is durable on return; in a directory with many logs, after
+    /// the next checkpoint. Without it, the next start compacts more than necessary.
     ///
     /// # Errors
     /// See [`Stopped`].
@@ -84,7 +87,7 @@ impl LogDirs {
                 let open = logs.get(&dirty.topic_partition);
                 open.map(|open| Arc::clone(&open.dir))
             };
-            if let Some(dir) = dir
+            if let Some(dir) = dir.filter(|dir| dir.log_count() <= FEW_LOGS_MAX)
                 && let Err(error) = self.write_clean_offsets(&dir)
             {
                 tracing::warn!(path = %dir.path().display(), %error, "clean offsets not written");

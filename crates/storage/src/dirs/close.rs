@@ -7,8 +7,13 @@ use parking_lot::Mutex;
 use types::{Offset, TopicPartition};
 
 use super::dir::Dir;
+use super::flush::flush;
 use super::{LogDirs, SharedLog};
 use crate::Error;
+
+/// From so many logs on, the files of all are completed first and then synced together. Closing a log by itself takes
+/// four syncs.
+const MANY_LOGS_MIN: usize = 100;
 
 impl LogDirs {
     /// Closes every log, and writes the checkpoints and the clean-shutdown markers with the broker epoch. Logs refuse
@@ -38,10 +43,16 @@ impl LogDirs {
         high_watermark: &dyn Fn(&TopicPartition) -> Option<Offset>,
     ) -> Result<(), Error> {
         dir.state().check()?;
+        self.finish_deletions_or_warn(dir, || ());
         let logs = self.logs_in(dir);
+        if logs.len() >= MANY_LOGS_MIN {
+            // What fails here fails again below, and is reported there.
+            self.for_each(&logs, |_, log| drop(log.lock().complete_files()));
+            flush(dir, &logs);
+        }
         let closed = self.close_logs(&logs);
         self.checkpoint(dir)?;
-        self.checkpoint_high_watermarks(dir, high_watermark)?;
+        self.checkpoint_high_watermarks(dir, logs, high_watermark)?;
         closed?;
         if dir.has_failed_logs() {
             let reason = "a log in it could not be opened, so it is not marked as clean".to_owned();
@@ -53,25 +64,35 @@ impl LogDirs {
         dir.mark_clean(broker_epoch)
     }
 
-    /// Closes the logs with several threads, because each waits for the disk.
     fn close_logs(&self, logs: &[(TopicPartition, SharedLog)]) -> Result<(), Error> {
-        let next = Mutex::new(logs.iter());
         let first_error = Mutex::new(None);
+        self.for_each(logs, |tp, log| {
+            if let Err(error) = log.lock().close() {
+                tracing::warn!(partition = %tp, %error, "log not closed cleanly");
+                first_error.lock().get_or_insert(error);
+            }
+        });
+        first_error.into_inner().map_or(Ok(()), Err)
+    }
+
+    /// With several threads, because each waits for the disk.
+    fn for_each(
+        &self,
+        logs: &[(TopicPartition, SharedLog)],
+        work: impl Fn(&TopicPartition, &SharedLog) + Sync,
+    ) {
+        let next = Mutex::new(logs.iter());
         thread::scope(|scope| {
             for _ in 0..self.recovery_threads_per_dir.min(logs.len()) {
                 scope.spawn(|| {
                     loop {
-                        // A guard in the `let … else` would be held until the log is closed.
+                        // A guard in the `let … else` would be held until the work is done.
                         let next = next.lock().next();
                         let Some((tp, log)) = next else { break };
-                        if let Err(error) = log.lock().close() {
-                            tracing::warn!(partition = %tp, %error, "log not closed cleanly");
-                            first_error.lock().get_or_insert(error);
-                        }
+                        work(tp, log);
                     }
                 });
             }
         });
-        first_error.into_inner().map_or(Ok(()), Err)
     }
 }

@@ -1,4 +1,4 @@
-//! Creates and deletes logs while the node runs.
+//! Creates logs while the node runs.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,7 +7,6 @@ use types::{DirectoryId, TopicId, TopicPartition};
 
 use super::dir::Dir;
 use super::duplicate_logs::no_known_directory;
-use super::set_aside::{deleted_name, stray_name, unique_stray_name};
 use super::{LogDirs, OpenLog, SharedLog};
 use crate::{Error, LogConfig};
 
@@ -41,6 +40,12 @@ impl LogDirs {
             }
             return Ok(log);
         }
+        for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
+            if dir.is_deleting(topic_partition) {
+                // The former log of this name still has the folder.
+                self.finish_deletions_or_warn(dir, || ());
+            }
+        }
         let (dir, has_folder) = self.choose_dir(topic_partition, directory)?;
         dir.state().check()?;
         if has_folder {
@@ -63,7 +68,7 @@ impl LogDirs {
         self.exists(&dir.path().join(topic_partition.to_string()))
     }
 
-    fn exists(&self, path: &Path) -> Result<bool, Error> {
+    pub(super) fn exists(&self, path: &Path) -> Result<bool, Error> {
         self.deps.disk.exists(path).map_err(|e| Error::io(path, e))
     }
 
@@ -101,101 +106,12 @@ impl LogDirs {
         if let Some(dir) = self.dirs.iter().find(is_wanted) {
             return Ok((Arc::clone(dir), false));
         }
-        let mut online = self.dirs.iter().filter(|dir| !dir.is_offline());
-        let emptiest = match (online.next(), online.next()) {
-            (only, None) => only,
-            (Some(first), Some(second)) => {
-                let all = [first, second].into_iter().chain(online);
-                all.min_by_key(|dir| self.count_in(dir))
-            }
-            (None, Some(second)) => Some(second),
-        };
+        let online = self.dirs.iter().filter(|dir| !dir.is_offline());
+        let emptiest = online.min_by_key(|dir| dir.log_count());
         let emptiest = emptiest.cloned().ok_or_else(|| Error::Offline {
             path: PathBuf::new(),
             reason: "no log directory is online".to_owned(),
         })?;
         Ok((emptiest, false))
-    }
-
-    /// Deletes a log: renames its folder to `topic-0.<unique>-delete`, durable on return;
-    /// [`housekeep`](Self::housekeep) removes the files later. Readers get
-    /// [`ReadError::Changed`](crate::ReadError::Changed).
-    ///
-    /// # Errors
-    /// If the disk returns an error, or the directory is offline. The log is closed nevertheless, and the next start
-    /// that finds its folder decides about it.
-    pub fn delete_log(&self, topic_partition: &TopicPartition) -> Result<(), Error> {
-        let _changing = self.changing.lock();
-        let Some(open) = self.logs.write().remove(topic_partition) else {
-            return Ok(());
-        };
-        let _reopening = open.dir.state().lock(&open.dir.reopening)?;
-        let (delay_ms, is_in_memory) = {
-            let mut log = open.dir.state().lock(&open.log)?;
-            log.retire("the log was deleted");
-            (log.config().file_delete_delay_ms, log.is_in_memory())
-        };
-        if is_in_memory && !self.has_folder(&open.dir, topic_partition)? {
-            return Ok(());
-        }
-        let now_ms = self.deps.clock.wall_ms();
-        let name = deleted_name(topic_partition, now_ms);
-        let path = self.rename(&open.dir, topic_partition, &name)?;
-        let due_ms = now_ms.saturating_add(delay_ms);
-        open.dir.removals.lock().add(due_ms, [path]);
-        Ok(())
-    }
-
-    /// Sets aside a log that the metadata does not know: renames its folder to `…-stray`, where it stays until an
-    /// operator removes it.
-    ///
-    /// # Errors
-    /// As [`delete_log`](Self::delete_log).
-    pub fn set_aside_stray(&self, topic_partition: &TopicPartition) -> Result<(), Error> {
-        let _changing = self.changing.lock();
-        let Some(open) = self.logs.write().remove(topic_partition) else {
-            return Ok(());
-        };
-        let _reopening = open.dir.state().lock(&open.dir.reopening)?;
-        let is_in_memory = {
-            let mut log = open.dir.state().lock(&open.log)?;
-            log.retire("the log was set aside");
-            log.is_in_memory()
-        };
-        if is_in_memory && !self.has_folder(&open.dir, topic_partition)? {
-            return Ok(());
-        }
-        self.rename_stray(&open.dir, topic_partition).map(drop)
-    }
-
-    pub(super) fn rename_stray(
-        &self,
-        dir: &Dir,
-        topic_partition: &TopicPartition,
-    ) -> Result<PathBuf, Error> {
-        let name = match stray_name(topic_partition) {
-            Some(name) if !self.exists(&dir.path().join(&name))? => name,
-            _ => unique_stray_name(topic_partition, self.deps.clock.wall_ms()),
-        };
-        self.rename(dir, topic_partition, &name)
-    }
-
-    /// Renames the folder of a log that is not open (any more). Its lines are removed from the checkpoints only after
-    /// that: as long as the folder exists, it needs them.
-    fn rename(
-        &self,
-        dir: &Dir,
-        topic_partition: &TopicPartition,
-        name: &str,
-    ) -> Result<PathBuf, Error> {
-        let from = dir.path().join(topic_partition.to_string());
-        let to = dir.path().join(name);
-        let disk = &self.deps.disk;
-        let renamed = disk
-            .rename(&from, &to)
-            .and_then(|()| disk.sync_dir(dir.path()));
-        renamed.map_err(|e| dir.state().on_error(Error::io(&from, e)))?;
-        dir.forget(topic_partition);
-        Ok(to)
     }
 }

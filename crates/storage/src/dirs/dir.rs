@@ -1,10 +1,10 @@
 //! One log directory: its lock, its checkpoints, and how the last run on it ended.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use types::{DirectoryId, Offset, TopicPartition};
@@ -60,8 +60,8 @@ impl Checkpoint {
 #[derive(Debug, Default)]
 struct Lines {
     offsets: Offsets,
-    /// Whether the file still has lines of partitions that were deleted.
-    is_stale: bool,
+    /// Partitions that were deleted, and still have their line in the file.
+    stale: HashSet<TopicPartition>,
 }
 
 #[derive(Debug, Default)]
@@ -108,6 +108,15 @@ pub(super) struct Dir {
     restart: Restart,
     shutdown: Shutdown,
     checkpoints: Mutex<Checkpoints>,
+    /// Whether a sync of the file system that succeeds shows that all logs are durable. Not once one has failed: its error
+    /// is reported once, and may be that of any log. Nor with a log on another file system.
+    pub(super) trusts_sync_all: AtomicBool,
+    /// How many logs are open in it.
+    pub(super) log_count: AtomicUsize,
+    /// Deleted logs whose folders are not renamed yet, each with its `file.delete.delay.ms`.
+    pub(super) deleting: Mutex<BTreeMap<TopicPartition, i64>>,
+    /// Logs whose high watermark may differ from their line in its checkpoint, now or later without a write.
+    pub(super) unsettled: Mutex<HashSet<TopicPartition>>,
     /// Deleted folders.
     pub(super) removals: Mutex<Removals>,
     /// Whether the marker of the last clean shutdown is still there.
@@ -117,7 +126,7 @@ pub(super) struct Dir {
     failed_logs: Mutex<HashSet<TopicPartition>>,
     boot: Boot,
     is_reported_offline: AtomicBool,
-    /// Held while a log is reopened, so that its folder is not renamed meanwhile.
+    /// Held while a log is reopened, so that it is not deleted meanwhile, and while deleted logs are renamed.
     pub(super) reopening: Mutex<()>,
     pub(super) rounds: Mutex<Rounds>,
     pub(super) watch: Watch,
@@ -166,6 +175,10 @@ impl Dir {
             None if is_new => (Restart::Clean { broker_epoch: -1 }, Shutdown::Clean),
             None => after_crash(last_boot.as_deref(), disk.boot_id()),
         };
+        if shutdown == Shutdown::FailedSync {
+            // The error that ended the last run waits for the next sync of the file system, and must not end this one.
+            drop(lock.sync_file_system());
+        }
         Ok(Self {
             directory_id: identity.directory_id,
             state: DirState::new(path, Some(Arc::clone(disk))),
@@ -174,6 +187,10 @@ impl Dir {
             restart,
             shutdown,
             checkpoints: Mutex::new(checkpoints),
+            trusts_sync_all: AtomicBool::new(true),
+            log_count: AtomicUsize::new(0),
+            deleting: Mutex::default(),
+            unsettled: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(has_marker),
             failed_logs: Mutex::default(),
@@ -201,6 +218,10 @@ impl Dir {
             restart: Restart::MachineCrash,
             shutdown: Shutdown::Unclean,
             checkpoints: Mutex::default(),
+            trusts_sync_all: AtomicBool::new(true),
+            log_count: AtomicUsize::new(0),
+            deleting: Mutex::default(),
+            unsettled: Mutex::default(),
             removals: Mutex::default(),
             has_marker: AtomicBool::new(false),
             failed_logs: Mutex::default(),
@@ -291,6 +312,15 @@ impl Dir {
         self.is_offline() && !self.is_reported_offline.swap(true, Ordering::Relaxed)
     }
 
+    pub(super) fn log_count(&self) -> usize {
+        self.log_count.load(Ordering::Relaxed)
+    }
+
+    /// Whether a deleted log of that name still has its folder, or its lines in the checkpoints.
+    pub(super) fn is_deleting(&self, tp: &TopicPartition) -> bool {
+        self.deleting.lock().contains_key(tp)
+    }
+
     pub(super) fn note_failed_log(&self, tp: TopicPartition) {
         self.failed_logs.lock().insert(tp);
     }
@@ -333,7 +363,7 @@ impl Dir {
         let open = open();
         let is_same =
             |(tp, offset): (&TopicPartition, &Offset)| lines.offsets.get(tp) == Some(offset);
-        if !lines.is_stale && open.iter().all(is_same) {
+        if lines.stale.is_empty() && open.iter().all(is_same) {
             return Ok(());
         }
         let mut offsets = lines.offsets.clone();
@@ -341,7 +371,7 @@ impl Dir {
         self.write_file(which, &offsets)?;
         *lines = Lines {
             offsets,
-            is_stale: false,
+            stale: HashSet::new(),
         };
         Ok(())
     }
@@ -352,7 +382,8 @@ impl Dir {
         let mut checkpoints = self.checkpoints.lock();
         for which in Checkpoint::ALL {
             let lines = checkpoints.of(which);
-            lines.is_stale |= lines.offsets.remove(tp).is_some();
+            let removed = lines.offsets.remove_entry(tp);
+            lines.stale.extend(removed.map(|(tp, _)| tp));
         }
     }
 
@@ -363,9 +394,9 @@ impl Dir {
         let mut checkpoints = self.checkpoints.lock();
         for which in Checkpoint::ALL {
             let lines = checkpoints.of(which);
-            if lines.is_stale {
+            if lines.stale.contains(tp) {
                 self.write_file(which, &lines.offsets)?;
-                lines.is_stale = false;
+                lines.stale = HashSet::new();
             }
         }
         Ok(())
@@ -377,7 +408,7 @@ impl Dir {
         };
         let path = self.path().join(which.file_name());
         let mut sorted: Vec<_> = offsets.iter().collect();
-        sorted.sort();
+        sorted.sort_unstable();
         let entries = sorted.iter().map(|(tp, offset)| (*tp, **offset));
         let text = checkpoint::format_offsets(entries);
         let is_durable = which != Checkpoint::HighWatermark;

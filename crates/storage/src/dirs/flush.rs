@@ -1,13 +1,15 @@
 //! Makes appended records durable, for the logs of a directory.
 //!
 //! ```text
-//!   log by log:  begin (its lock) ─▶ sync ─▶ finish (its lock)
-//!   many logs on their first sync:  begin each ─▶ one sync of the file system ─▶ finish each
+//!   few logs:   begin (its lock) ─▶ sync ─▶ finish (its lock), one after the other
+//!   many logs:  begin each ─▶ one sync of the file system ─▶ finish each
 //! ```
 //!
-//! The first sync of a log covers three files and a folder. After a thousand partitions got their first record, that
-//! keeps a disk busy for seconds, while one sync of the whole file system is done at once. But that one also waits for
-//! the writes of other programs, and its errors name no file. So it is used only for many first syncs.
+//! A sync of a log takes a millisecond, and its first one covers three files and a folder. Thousands of them keep a disk
+//! busy for seconds, while one sync of the whole file system is done at once. But that one also waits for the writes of
+//! other programs, and its errors name no file. So it is used only where it saves many syncs.
+
+use std::sync::atomic::Ordering;
 
 use types::TopicPartition;
 
@@ -17,8 +19,8 @@ use crate::disk::{is_device_failure, is_short_of_resources};
 use crate::log::FlushJob;
 use crate::{Error, Log};
 
-/// The file system is synced as a whole for at least this many first syncs.
-const SYNC_ALL_MIN: usize = 64;
+/// The file system is synced as a whole where that saves this many syncs: 256 logs, or 64 with their first records.
+const SYNC_ALL_MIN: usize = 256;
 
 /// A log whose sync has started.
 struct StartedFlush<'a> {
@@ -28,31 +30,25 @@ struct StartedFlush<'a> {
 }
 
 /// Syncs the logs with new records, without holding their locks. Returns how many there were.
-pub(super) fn flush(dir: &Dir, logs: &[(TopicPartition, SharedLog)]) -> usize {
+pub(super) fn flush<'a>(dir: &Dir, logs: &'a [(TopicPartition, SharedLog)]) -> usize {
     let sync = |started: StartedFlush<'_>| {
         dir.watch.note_progress();
         let result = started.job.run();
         started.finish(result)
     };
-    let mut count = 0;
-    let mut first = Vec::new();
-    for (tp, log) in logs {
+    let start = |(tp, log): &'a (TopicPartition, SharedLog)| {
         dir.watch.note_progress();
-        let Some(job) = begin(&mut log.lock()) else {
-            continue;
-        };
-        let started = StartedFlush { tp, log, job };
-        if started.job.is_first() {
-            first.push(started);
-        } else {
-            count += usize::from(sync(started));
-        }
-    }
-    let are_synced = first.len() >= SYNC_ALL_MIN && dir.sync_all();
-    for started in first {
+        let job = begin(&mut log.lock())?;
+        Some(StartedFlush { tp, log, job })
+    };
+    let all: Vec<_> = logs.iter().filter_map(start).collect();
+    let sync_count: usize = all.iter().map(|it| it.job.sync_count()).sum();
+    let are_synced = sync_count >= SYNC_ALL_MIN && dir.sync_all();
+    let mut count = 0;
+    for started in all {
         dir.watch.note_progress();
         let is_done = match dir.state().check() {
-            Ok(()) if are_synced => started.finish(Ok(())),
+            Ok(()) if are_synced && !started.job.has_lost_file() => started.finish(Ok(())),
             Ok(()) => sync(started),
             // The error was logged already.
             error => started.log.lock().finish_flush(started.job, error).is_ok(),
@@ -98,6 +94,9 @@ impl Dir {
         let Some((disk, lock)) = self.disk.as_ref().zip(self.lock.as_ref()) else {
             return false;
         };
+        if !self.trusts_sync_all.load(Ordering::Relaxed) {
+            return false;
+        }
         let path = self.path().display();
         self.watch.note_file_system_sync();
         match lock.sync_file_system() {
@@ -107,8 +106,11 @@ impl Dir {
                 self.state().fail(format!("syncfs failed: {error}"));
                 return false;
             }
+            // The file system was not asked, so it has kept what it has to report.
+            Err(error) if is_short_of_resources(&error) => return false,
             Err(error) => {
-                tracing::debug!(%path, %error, "logs are synced one by one");
+                tracing::debug!(%path, %error, "logs are synced one by one from now on");
+                self.trusts_sync_all.store(false, Ordering::Relaxed);
                 return false;
             }
         }

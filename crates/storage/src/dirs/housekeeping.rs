@@ -4,7 +4,7 @@
 //!  every call      flush appended records, remove files whose delay is over: only of logs that need it
 //!  at intervals    high watermarks │ recovery points, log starts, unused files and memory │
 //!                  retention, rolls │ silent producers
-//!  after 64 MiB    recovery points
+//!  after 64 MiB    recovery points; later where there are more than 16,000 logs
 //! ```
 
 use std::sync::Arc;
@@ -21,6 +21,8 @@ use crate::{Error, Log, RetiredSegment};
 /// After this many synced bytes the recovery points are written early. Otherwise a busy broker that was killed would
 /// read gigabytes again that it had synced long before.
 const RECOVERED_BYTES_MAX: u64 = 64 << 20;
+/// But at least this much for each log of the directory, a hundred times its line: all lines are written each time.
+const RECOVERED_BYTES_PER_LOG: u64 = 4 << 10;
 
 /// The result of a round of housekeeping.
 #[derive(Debug, Default)]
@@ -128,7 +130,9 @@ impl LogDirs {
     ) {
         let _watched = dir.watch.begin();
         let due = dir.rounds.lock().take_due(now_ms);
+        self.finish_deletions_or_warn(dir, || dir.watch.note_progress());
         let noted = dir.state().take_noted();
+        dir.unsettled.lock().extend(noted.iter().cloned());
         let logs = if due.concerns_all() {
             self.logs_in(dir)
         } else {
@@ -156,14 +160,17 @@ impl LogDirs {
                 }
             }
         }
-        if due.checkpoint || dir.state().synced_bytes() >= RECOVERED_BYTES_MAX {
+        let bytes_max = RECOVERED_BYTES_MAX.max(RECOVERED_BYTES_PER_LOG * dir.log_count() as u64);
+        if due.checkpoint || dir.state().synced_bytes() >= bytes_max {
             dir.watch.note_progress();
             log_failure("checkpoints", self.checkpoint(dir));
             dir.store_due_boot_id();
         }
         dir.watch.note_progress();
         if due.high_watermark {
-            let written = self.checkpoint_high_watermarks(dir, high_watermark);
+            let unsettled = std::mem::take(&mut *dir.unsettled.lock());
+            let moving = self.logs_of(dir, unsettled);
+            let written = self.checkpoint_high_watermarks(dir, moving, high_watermark);
             log_failure("high watermarks", written);
         }
         self.remove_folders(dir, now_ms);
@@ -270,24 +277,39 @@ impl LogDirs {
         Ok(())
     }
 
+    /// Writes down the high watermarks of these logs. One that has reached the end of its log moves again only after a
+    /// write; the others stay unsettled.
+    ///
     /// `high_watermark` is called while no lock is held. Its answers for logs that were deleted meanwhile are dropped.
     pub(super) fn checkpoint_high_watermarks(
         &self,
         dir: &Arc<Dir>,
+        logs: Vec<(TopicPartition, SharedLog)>,
         high_watermark: HighWatermark<'_>,
     ) -> Result<(), Error> {
-        let asked = self.logs_in(dir).into_iter();
-        let known: Vec<_> = asked
-            .filter(|(_, log)| !log.lock().is_in_memory())
-            .filter_map(|(tp, log)| high_watermark(&tp).map(|offset| (tp, log, offset)))
-            .collect();
-        dir.write(Checkpoint::HighWatermark, || {
+        let (mut known, mut unsettled) = (Vec::new(), Vec::new());
+        for (tp, log) in logs {
+            let Some(end) = on_disk(&log, Log::log_end_offset) else {
+                continue;
+            };
+            let offset = high_watermark(&tp);
+            if offset != Some(end) {
+                unsettled.push(tp.clone());
+            }
+            known.extend(offset.map(|offset| (tp, log, offset)));
+        }
+        let written = dir.write(Checkpoint::HighWatermark, || {
             let is_open = |tp: &TopicPartition, log: &SharedLog| {
                 self.log(tp).is_some_and(|open| Arc::ptr_eq(&open, log))
             };
-            let open = known.into_iter().filter(|(tp, log, _)| is_open(tp, log));
-            open.map(|(tp, _, offset)| (tp, offset)).collect()
-        })
+            let open = known.iter().filter(|(tp, log, _)| is_open(tp, log));
+            open.map(|(tp, _, offset)| (tp.clone(), *offset)).collect()
+        });
+        if written.is_err() {
+            unsettled.extend(known.into_iter().map(|(tp, _, _)| tp));
+        }
+        dir.unsettled.lock().extend(unsettled);
+        written
     }
 
     /// The regular tasks of one log.
@@ -332,7 +354,7 @@ impl LogDirs {
     fn logs_of(
         &self,
         dir: &Arc<Dir>,
-        names: Vec<TopicPartition>,
+        names: impl IntoIterator<Item = TopicPartition>,
     ) -> Vec<(TopicPartition, SharedLog)> {
         let logs = self.logs.read();
         let found = names.into_iter().filter_map(|tp| {

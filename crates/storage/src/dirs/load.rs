@@ -257,6 +257,10 @@ impl LogDirs {
             false => error,
         })?;
         dir.note_opened_log(topic_partition);
+        if !self.deps.disk.is_same_file_system(dir.path(), log.dir()) {
+            dir.trusts_sync_all.store(false, Ordering::Relaxed);
+        }
+        dir.unsettled.lock().insert(topic_partition.clone());
         if let Some(clean_offset) = dir.offset(Checkpoint::Clean, topic_partition) {
             log.restore_clean_offset(clean_offset);
         }
@@ -283,6 +287,7 @@ impl LogDirs {
             log: Arc::new(Mutex::new(log)),
             dir: Arc::clone(dir),
         };
+        dir.log_count.fetch_add(1, Ordering::Relaxed);
         self.logs.write().insert(topic_partition, open);
     }
 }

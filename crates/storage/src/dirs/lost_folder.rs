@@ -44,6 +44,9 @@ impl LogDirs {
             return false;
         }
         let mut online = self.dirs.iter().filter(|dir| !dir.is_offline());
+        if online.clone().any(|dir| dir.is_deleting(topic_partition)) {
+            return false;
+        }
         let is_known = online.clone().any(|dir| dir.known_end(topic_partition) > 0);
         is_known && !online.any(|dir| !matches!(self.has_folder(dir, topic_partition), Ok(false)))
     }

@@ -18,6 +18,7 @@ mod cleaning;
 mod clock;
 mod close;
 mod create;
+mod delete;
 mod dir;
 mod duplicate_logs;
 mod flush;
@@ -191,13 +192,6 @@ impl LogDirs {
             .filter(|(_, open)| Arc::ptr_eq(&open.dir, dir))
             .map(|(tp, open)| (tp.clone(), Arc::clone(&open.log)))
             .collect()
-    }
-
-    /// The number of open logs in a directory.
-    fn count_in(&self, dir: &Arc<Dir>) -> usize {
-        let logs = self.logs.read();
-        let all = logs.values();
-        all.filter(|open| Arc::ptr_eq(&open.dir, dir)).count()
     }
 
     /// The directory of a partition's log.

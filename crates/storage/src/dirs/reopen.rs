@@ -35,6 +35,7 @@ impl LogDirs {
         match opened {
             Ok((reopened, _)) => {
                 if log.replace_reopened(reopened) {
+                    dir.unsettled.lock().insert(topic_partition.clone());
                     tracing::info!(partition = %topic_partition, "log is online again");
                 } else {
                     let partition = topic_partition;

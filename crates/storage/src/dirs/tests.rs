@@ -22,6 +22,7 @@ mod flush;
 mod full;
 mod hang;
 mod in_memory;
+mod many;
 mod reopen;
 mod young;
 

@@ -100,6 +100,16 @@ pub trait Disk: fmt::Debug + Send + Sync {
         self.create(path)
     }
 
+    /// Whether both are known to be on one file system.
+    fn is_same_file_system(&self, _one: &Path, _other: &Path) -> bool {
+        true
+    }
+
+    /// How many files of segments the process may keep open; `None` for any number.
+    fn open_segments_max(&self) -> Option<usize> {
+        None
+    }
+
     /// Reads a whole file, which must not be larger than `max_bytes`.
     fn read(&self, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>>;
 

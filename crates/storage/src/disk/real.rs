@@ -193,6 +193,17 @@ impl Disk for RealDisk {
         Ok(Arc::new(RealFile { fd }))
     }
 
+    fn is_same_file_system(&self, one: &Path, other: &Path) -> bool {
+        let [one, other] = [one, other].map(|path| rustix::fs::stat(path).ok().map(|it| it.st_dev));
+        one.is_some() && one == other
+    }
+
+    /// Two thirds of the descriptors: the others are for connections.
+    fn open_segments_max(&self) -> Option<usize> {
+        let limit = getrlimit(Resource::Nofile).current?;
+        usize::try_from(limit / 3 * 2).ok()
+    }
+
     fn read(&self, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
         let file = RealFile {
             fd: open_file(path, OFlags::RDONLY)?,
@@ -346,5 +357,14 @@ mod tests {
             Err(error) if error.kind() == io::ErrorKind::Unsupported => {}
             result => result.unwrap(),
         }
+    }
+
+    #[test]
+    fn a_link_may_lead_to_another_file_system() {
+        let dir = tempfile::tempdir().unwrap();
+        let link = dir.path().join("t-0");
+        std::os::unix::fs::symlink("/proc", &link).unwrap();
+        assert!(RealDisk.is_same_file_system(dir.path(), dir.path()));
+        assert!(!RealDisk.is_same_file_system(dir.path(), &link));
     }
 }

@@ -54,7 +54,7 @@ impl Log {
             }
             let listed = known.as_ref().and_then(|known| known.tallies.get(&base));
             // Compaction has merged segments, and their entries may not have come along.
-            let inside = base + 1..self.end_of(i);
+            let inside = base.saturating_add(1)..self.end_of(i);
             let has_swallowed = known.as_ref().is_some_and(|known| {
                 !inside.is_empty() && known.tallies.range(inside).next().is_some()
             });

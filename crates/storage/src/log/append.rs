@@ -326,10 +326,8 @@ impl Log {
 
     fn note_epochs(&mut self, placed: &[Placed<'_>]) -> Result<(), Error> {
         let latest = self.epochs.latest();
-        if placed
-            .iter()
-            .all(|p| p.header.partition_leader_epoch <= latest)
-        {
+        let is_known = |p: &Placed<'_>| p.header.partition_leader_epoch <= latest;
+        if placed.iter().all(is_known) && self.epochs_file != EpochsFile::Deferred {
             return Ok(());
         }
         let mut epochs = self.epochs.clone();

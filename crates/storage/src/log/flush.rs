@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use types::Offset;
 
-use super::{EPOCHS_FILE, EpochsFile, Log, Unsynced};
+use super::{EPOCHS_FILE, Log, Unsynced};
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::Disk;
@@ -41,14 +41,21 @@ pub struct FlushJob {
     /// First offset of the oldest transaction that is open there.
     open_transaction: Option<Offset>,
     truncation_count: u64,
-    is_first: bool,
     is_retired: Arc<AtomicBool>,
 }
 
 impl FlushJob {
-    /// Whether nothing of the log was synced before, and all of it was written by this process.
-    pub(crate) fn is_first(&self) -> bool {
-        self.is_first
+    /// About how many files and folders it syncs.
+    pub(crate) fn sync_count(&self) -> usize {
+        match self.unsynced.folder {
+            Some(_) => 4,
+            None => 1 + 2 * self.unsynced.sealed.len(),
+        }
+    }
+
+    /// Whether a file is known to be gone. A sync of the whole file system would not report that.
+    pub(crate) fn has_lost_file(&self) -> bool {
+        self.segments.iter().any(|segment| segment.is_lost())
     }
 
     /// Syncs the files and blocks for the disk. Pass the result to [`Log::finish_flush`].
@@ -144,7 +151,6 @@ impl Log {
         if self.recovery_point >= self.log_end_offset && self.unsynced.is_empty() {
             return Ok(None);
         }
-        let is_first = self.epochs_file == EpochsFile::Due;
         if let Err(error) = self.write_caches() {
             // Recovery will only have to read a little more.
             tracing::warn!(partition = %self.topic_partition, %error, "index or snapshot not written");
@@ -170,7 +176,6 @@ impl Log {
             up_to: self.log_end_offset,
             open_transaction: self.producers.first_open_offset(),
             truncation_count: self.truncation_count,
-            is_first,
             is_retired: Arc::clone(&self.is_retired),
         }))
     }
@@ -288,7 +293,19 @@ impl Log {
     /// # Errors
     /// As [`Log::flush`]. The log then does not count as cleanly closed.
     pub fn close(&mut self) -> Result<(), Error> {
+        self.complete_files()?;
+        self.flush()?;
+        self.close_files();
+        self.offline = Some("the log was closed".to_owned());
+        Ok(())
+    }
+
+    /// Writes all that [`close`](Self::close) does, and syncs nothing. If a flush follows, closing waits for no disk.
+    pub(crate) fn complete_files(&mut self) -> Result<(), Error> {
         self.check_online()?;
+        if self.active.completed_at == Some(self.log_end_offset) {
+            return Ok(());
+        }
         self.cancel_swap()?;
         self.undo_write()?;
         // A log without records stays as it is, and waits for no disk.
@@ -305,9 +322,7 @@ impl Log {
         self.remove_surplus_snapshots();
         let (segment, reservation) = self.reserved();
         reservation.give_back(segment);
-        self.flush()?;
-        self.close_files();
-        self.offline = Some("the log was closed".to_owned());
+        self.active.completed_at = Some(self.log_end_offset);
         Ok(())
     }
 }

@@ -151,6 +151,8 @@ enum EpochsFile {
     Due,
     /// The file is outdated, because the disk was full. The next flush tries again.
     Behind,
+    /// The file lacks the epoch of a new leader, and is written before its first records.
+    Deferred,
 }
 
 /// State that only the active segment has.
@@ -163,6 +165,8 @@ struct Active {
     reservation: Reservation,
     /// Whether a failed write has left bytes behind the end of the segment.
     is_torn: bool,
+    /// Where the log ended when its files were completed for closing it.
+    completed_at: Option<Offset>,
 }
 
 /// What the next flush must sync besides the records, and how many bytes of records.
@@ -303,6 +307,24 @@ impl Log {
         let mut epochs = self.epochs.clone();
         if epochs.assign(epoch, offset) {
             self.set_epochs(epochs)?;
+        }
+        Ok(())
+    }
+
+    /// As [`assign_epoch_start`](Self::assign_epoch_start), without waiting for the disk: the next append writes the
+    /// file first. A start forgets an epoch without records anyway.
+    ///
+    /// # Errors
+    /// If the log is offline.
+    pub fn assign_epoch_start_in_memory(
+        &mut self,
+        epoch: LeaderEpoch,
+        offset: Offset,
+    ) -> Result<(), Error> {
+        self.check_online()?;
+        let is_new = self.epochs.assign(epoch, offset);
+        if is_new && !self.is_in_memory && self.epochs_file != EpochsFile::Due {
+            self.epochs_file = EpochsFile::Deferred;
         }
         Ok(())
     }

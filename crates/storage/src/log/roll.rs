@@ -155,6 +155,7 @@ impl Log {
             created_ms: now_ms,
             reservation: Reservation::default(),
             is_torn: false,
+            completed_at: None,
         };
     }
 

@@ -18,6 +18,7 @@ pub(crate) mod buffers;
 mod cursors;
 pub(crate) mod index;
 mod index_rebuild;
+mod open_file;
 mod read;
 mod request;
 pub(crate) mod scan;
@@ -41,6 +42,7 @@ use abort_index::AbortIndex;
 use cursors::Cursors;
 use index::{Index, OffsetEntry, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
+use open_file::OpenFile;
 pub(crate) use request::{Mode, ReadRequest};
 use scan::{Scan, Stop};
 use verify::Unverified;
@@ -54,9 +56,8 @@ pub(crate) struct Segment {
     disk: Arc<dyn Disk>,
     dir: Arc<Path>,
     base_offset: Offset,
-    /// The log file. Opened when it is needed, closed again by [`Segment::close_if_unused`].
-    file: Mutex<Option<Arc<dyn DiskFile>>>,
-    is_used: AtomicBool,
+    /// The log file.
+    file: Arc<OpenFile>,
     /// Stored after the bytes were written, loaded before they are read.
     size_bytes: AtomicU64,
     /// The part that reads have to verify. Locked for a few instructions only.
@@ -149,8 +150,7 @@ impl Segment {
             disk: Arc::clone(disk),
             dir: Arc::clone(dir),
             base_offset,
-            file: Mutex::new(None),
-            is_used: AtomicBool::new(false),
+            file: Arc::default(),
             size_bytes: AtomicU64::new(size_bytes),
             unverified: Mutex::new(Unverified::below(size_bytes)),
             is_changed: AtomicBool::new(false),
@@ -194,9 +194,9 @@ impl Segment {
         if !file.is_empty().map_err(|e| Error::io(&path, e))? {
             file.set_len(0).map_err(|e| Error::io(&path, e))?;
         }
-        *self.file.lock() = Some(file);
-        self.is_used.store(true, Ordering::Relaxed);
-        Ok(())
+        self.file.close();
+        let kept = self.file_from(|| Ok(file));
+        kept.map(drop).map_err(|e| Error::io(&path, e))
     }
 
     /// The same segment without the mark that it has changed, if its file did not change after all.
@@ -257,17 +257,23 @@ impl Segment {
 
     /// The open file, for writes, or for reads from the page cache only.
     pub(crate) fn open_file(&self) -> io::Result<Arc<dyn DiskFile>> {
-        self.is_used.store(true, Ordering::Relaxed);
-        let mut file = self.file.lock();
-        if let Some(file) = &*file {
-            return Ok(Arc::clone(file));
+        self.file_from(|| {
+            let opened = self.disk.open(&self.path(Kind::Log));
+            let is_lost = matches!(&opened, Err(error) if error.kind() == io::ErrorKind::NotFound);
+            self.is_lost.store(is_lost, Ordering::Relaxed);
+            opened
+        })
+    }
+
+    fn file_from(
+        &self,
+        open: impl FnOnce() -> io::Result<Arc<dyn DiskFile>>,
+    ) -> io::Result<Arc<dyn DiskFile>> {
+        let (file, is_new) = self.file.get_or_open(open)?;
+        if is_new && let Some(count_max) = self.disk.open_segments_max() {
+            open_file::OF_PROCESS.add(&self.file, count_max);
         }
-        let opened = self.disk.open(&self.path(Kind::Log));
-        let is_lost = matches!(&opened, Err(error) if error.kind() == io::ErrorKind::NotFound);
-        self.is_lost.store(is_lost, Ordering::Relaxed);
-        let opened = opened?;
-        *file = Some(Arc::clone(&opened));
-        Ok(opened)
+        Ok(file)
     }
 
     /// Whether the file was gone at the last attempt to open it.
@@ -277,14 +283,12 @@ impl Segment {
 
     /// Closes the file. A thread that is using it keeps it open until it has finished.
     pub(crate) fn close(&self) {
-        *self.file.lock() = None;
+        self.file.close();
     }
 
     /// Closes the file if it was not used since the last call.
     pub(crate) fn close_if_unused(&self) {
-        if !self.is_used.swap(false, Ordering::Relaxed) {
-            self.close();
-        }
+        self.file.close_if_unused();
     }
 
     /// Writes at the end of `file`, which must be the one from [`open_file`](Self::open_file). The bytes belong to the

@@ -85,7 +85,7 @@ impl Fetch {
     /// A round where waiting for the disk is allowed. `None` if too many wait already.
     fn read_on_worker(self) -> Option<tokio::sync::oneshot::Receiver<(Self, Found)>> {
         let state = Arc::clone(&self.state);
-        let queued = state.workers.run(move || {
+        let queued = state.client_workers.run_if_wanted(move |_| {
             let found = self.round(Reading::Blocking);
             (
                 self,
@@ -138,6 +138,9 @@ impl Fetch {
 
     fn finish(self, (round, node_endpoints): Found) -> Option<Answer> {
         self.responder.count_fetched(round.record_bytes);
+        if round.is_cut_short {
+            self.state.response_budget.on_cut_short();
+        }
         for seen in &round.seen {
             seen.partition.traffic().on_fetched(seen.record_bytes);
         }

@@ -74,6 +74,8 @@ pub(super) struct Round {
     /// not become more by waiting. Kafka waits if a backlog in the newest segment is held back by the
     /// partition's limit alone.
     pub(super) is_urgent: bool,
+    /// There is more to read, and the budget for responses has allowed less than the request.
+    pub(super) is_cut_short: bool,
 }
 
 impl Round {
@@ -99,11 +101,14 @@ impl Round {
             view: hints.view(),
             terms,
             reading,
+            max_bytes: terms.max_bytes.min(state.response_budget.allowed_bytes()),
         };
         for (i, interest) in interests.iter().enumerate() {
             let must_lead = !terms.may_follow || led.get(i).is_some_and(|led| *led);
             round.visit(look, hints, interest, must_lead)?;
         }
+        round.is_cut_short =
+            look.max_bytes < terms.max_bytes && round.seen.iter().any(|seen| seen.has_more);
         Ok(round)
     }
 
@@ -114,7 +119,7 @@ impl Round {
         interest: &Interest,
         must_lead: bool,
     ) -> Result<(), Cold> {
-        let max_bytes = look.terms.max_bytes.saturating_sub(self.record_bytes);
+        let max_bytes = look.max_bytes.saturating_sub(self.record_bytes);
         let is_first = self.record_bytes == 0;
         let mut looks_left = LOOKS_MAX;
         let mut answer = loop {
@@ -164,6 +169,8 @@ struct Look<'a> {
     view: View<'a>,
     terms: &'a Terms,
     reading: Reading,
+    /// Soft bound on the bytes of the round: what the request allows, and the broker's budget now.
+    max_bytes: usize,
 }
 
 impl Look<'_> {

@@ -9,7 +9,7 @@ use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, Mem
 use protocol::messages::sync_group::SyncGroupRequest;
 use types::ErrorCode;
 
-use super::respond;
+use super::{respond, respond_after_others};
 use crate::api::Ctx;
 
 /// Since which version a response may leave the protocol's name out.
@@ -23,7 +23,7 @@ pub(crate) fn join(ctx: &Ctx<'_>, mut request: JoinGroupRequest) -> Reply {
         // There was one timeout for both.
         request.rebalance_timeout_ms = request.session_timeout_ms;
     }
-    respond(ctx, &Request::Join(request), move |answer| {
+    respond_after_others(ctx, &Request::Join(request), move |answer| {
         let Answer::Join(mut response) = answer else {
             return None;
         };
@@ -35,7 +35,7 @@ pub(crate) fn join(ctx: &Ctx<'_>, mut request: JoinGroupRequest) -> Reply {
 }
 
 pub(crate) fn sync(ctx: &Ctx<'_>, request: SyncGroupRequest) -> Reply {
-    respond(ctx, &Request::Sync(request), |answer| match answer {
+    respond_after_others(ctx, &Request::Sync(request), |answer| match answer {
         Answer::Sync(response) => Some(response),
         _ => None,
     })

@@ -1,9 +1,12 @@
 use std::sync::Arc;
 
-use metadata::MetadataImage;
+use bytes::Bytes;
+use metadata::{MetadataImage, v1};
+use protocol::{ApiKey, frame};
 
 use super::*;
 use crate::api::testing::{self, CLUSTER_ID, T, U};
+use crate::topic_listings::TopicListings;
 
 fn view<'a>(image: &'a MetadataImage, listener: &'a str) -> View<'a> {
     View {
@@ -35,11 +38,94 @@ fn by_id(ids: &[Uuid]) -> MetadataRequest {
     }
 }
 
-fn ask(request: &MetadataRequest, version: i16) -> MetadataResponse {
-    let image = Arc::new(testing::image());
-    let response = response(view(&image, "PLAINTEXT"), request, version, 0, &|_| false);
-    testing::encode(&response, version);
+/// The body of the response, with what is kept of earlier ones.
+fn body(
+    kept: &TopicListings,
+    view: View<'_>,
+    (request, version): (&MetadataRequest, i16),
+    lingers: &dyn Fn(NodeId) -> bool,
+) -> Bytes {
+    let listing = Listing {
+        view,
+        kept: kept.of(view.image),
+        listener: &Arc::from(view.listener),
+        version,
+        includes_operations: request.include_topic_authorized_operations,
+    };
+    let response = listing.response(request, 0, lingers).expect("encoded");
+    frame::encode_body(&response, version).expect("encoded")
+}
+
+/// What a client reads.
+fn response(
+    view: View<'_>,
+    request: &MetadataRequest,
+    version: i16,
+    lingers: &dyn Fn(NodeId) -> bool,
+) -> MetadataResponse {
+    let body = body(&TopicListings::default(), view, (request, version), lingers);
+    let response = frame::decode_body(body.clone(), version).expect("decoded");
+    let again = frame::encode_body(&response, version).expect("encoded");
+    assert_eq!(again, body, "as the generated codec writes it");
     response
+}
+
+fn ask(request: &MetadataRequest, version: i16) -> MetadataResponse {
+    response(
+        view(&testing::image(), "PLAINTEXT"),
+        request,
+        version,
+        &|_| false,
+    )
+}
+
+#[test]
+fn what_is_kept_is_told_only_while_topic_brokers_listener_and_version_are_the_same() {
+    let shrunk = v1::PartitionChange {
+        topic_id: Bytes::copy_from_slice(T.as_bytes()),
+        partition_epoch: 1,
+        isr: Some(v1::NodeList { nodes: vec![1] }),
+        ..v1::PartitionChange::default()
+    };
+    let unfenced = v1::BrokerChange {
+        broker_id: 3,
+        broker_epoch: 1,
+        fenced: Some(false),
+        ..v1::BrokerChange::default()
+    };
+    let (kept, request) = (TopicListings::default(), named(&["t", "u", "nope"]));
+    for more in [vec![], vec![shrunk.into()], vec![], vec![unfenced.into()]] {
+        let image = testing::image_with(more);
+        for listener in ["PLAINTEXT", "EXTERNAL", "PLAINTEXT"] {
+            let view = view(&image, listener);
+            for version in ApiKey::Metadata.versions() {
+                let told = body(&kept, view, (&request, version), &|_| false);
+                let fresh = response(view, &request, version, &|_| false);
+                assert_eq!(frame::decode_body(told, version), Ok(fresh));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_topic_is_listed_once_for_all_clients() {
+    let (kept, image) = (TopicListings::default(), testing::image());
+    let form = || Form {
+        listener: "PLAINTEXT".into(),
+        version: 12,
+        operations: 0,
+    };
+    let topic = image.topic("t").expect("there");
+    let get = |made: &'static str| {
+        kept.of(&image)
+            .get(topic, form(), || Ok::<_, ()>(made.into()))
+    };
+    assert_eq!(
+        [get("first"), get("second")],
+        [Ok("first".into()), Ok("first".into())]
+    );
+    kept.forget(topic.id());
+    assert_eq!(get("third"), Ok("third".into()));
 }
 
 fn topics(response: &MetadataResponse) -> Vec<(i16, Option<&str>)> {
@@ -69,7 +155,7 @@ fn null_asks_for_all_topics_and_an_empty_list_for_none_except_in_version_0() {
 fn a_broker_that_has_just_been_fenced_is_listed_a_moment_longer() {
     let image = testing::image();
     let lingers = |broker| broker == NodeId(3);
-    let response = response(view(&image, "PLAINTEXT"), &named(&["t"]), 12, 0, &lingers);
+    let response = response(view(&image, "PLAINTEXT"), &named(&["t"]), 12, &lingers);
     let brokers: Vec<i32> = response.brokers.iter().map(|it| it.node_id).collect();
     assert_eq!(brokers, [1, 2, 3]);
 }
@@ -78,7 +164,7 @@ fn a_broker_that_has_just_been_fenced_is_listed_a_moment_longer() {
 fn only_brokers_in_service_are_named_at_their_address_on_the_listener() {
     let brokers = |listener| -> Vec<(i32, String)> {
         let image = testing::image();
-        let response = response(view(&image, listener), &named(&[]), 12, 0, &|_| false);
+        let response = response(view(&image, listener), &named(&[]), 12, &|_| false);
         let brokers = response.brokers.iter();
         brokers
             .map(|it| (it.node_id, it.host.to_string()))
@@ -123,13 +209,9 @@ fn version_0_leaves_offline_replicas_out_and_says_so() {
 fn a_leader_without_the_listener_is_an_error_that_old_versions_call_otherwise() {
     let image = testing::image();
     let code = |version| {
-        let response = response(
-            view(&image, "EXTERNAL"),
-            &named(&["t"]),
-            version,
-            0,
-            &|_| false,
-        );
+        let response = response(view(&image, "EXTERNAL"), &named(&["t"]), version, &|_| {
+            false
+        });
         response.topics[0].partitions[0].error_code
     };
     assert_eq!(code(9), 72);
@@ -195,6 +277,7 @@ fn operations_are_told_only_when_asked_for() {
 
 #[test]
 fn only_missing_topics_with_possible_names_are_created_and_no_internal_ones() {
-    let response = ask(&named(&["u", "nope", "a b", "__consumer_offsets"]), 12);
-    assert_eq!(creatable(&response), ["nope"]);
+    let request = named(&["u", "nope", "a b", "nope", "__consumer_offsets"]);
+    let image = testing::image();
+    assert_eq!(creatable(view(&image, "PLAINTEXT"), &request), ["nope"]);
 }

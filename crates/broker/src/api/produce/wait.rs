@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::server::Reply;
+use protocol::Str;
 use protocol::messages::produce::{PartitionProduceResponse, ProduceResponse};
 use types::ErrorCode;
 
@@ -13,6 +14,9 @@ use crate::api::hints::Hints;
 use crate::api::lookup::TopicRef;
 use crate::background::timers::Deadline;
 use crate::partition::{AckOutcome, Appended, Commit, Partition, PendingAcks};
+
+/// About what a request holds for each partition while it waits: its part of the response, and a place in a queue.
+const PARTITION_BYTES: usize = 256;
 
 /// A partition whose records are not where the producer wants them yet.
 #[derive(Debug)]
@@ -49,7 +53,15 @@ pub(super) fn respond_when_acknowledged(
     let deadline = Deadline::new(&ctx.state.timers, timeout, pending);
     let responder = ctx.responder();
     let (state, listener) = (Arc::clone(ctx.state), Arc::clone(&ctx.connection.listener));
-    Reply::Later(Box::pin(async move {
+    let mut held_bytes = 0;
+    for topic in &mut response.responses {
+        // The name is a slice of the frame, and would keep all its records in memory.
+        if !topic.name.is_empty() {
+            topic.name = Str::from(&*topic.name);
+        }
+        held_bytes += topic.name.len() + topic.partition_responses.len() * PARTITION_BYTES;
+    }
+    let answer = Box::pin(async move {
         // The partitions go away only with the broker.
         let outcomes = done.await.ok()?;
         drop(deadline);
@@ -71,7 +83,8 @@ pub(super) fn respond_when_acknowledged(
             }
         }
         responder.encode(&response)
-    }))
+    });
+    Reply::Waiting { held_bytes, answer }
 }
 
 fn finish(response: &mut PartitionProduceResponse, outcome: AckOutcome) {

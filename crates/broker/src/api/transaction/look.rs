@@ -111,8 +111,8 @@ pub(crate) fn list(ctx: &Ctx<'_>, mut request: ListTransactionsRequest) -> Reply
     let clock = Arc::clone(&ctx.state.clock);
     let matched = ctx
         .state
-        .workers
-        .run(move || matching(listed?, &pattern, &*clock));
+        .client_workers
+        .run_if_wanted(move |_| matching(listed?, &pattern, &*clock));
     let busy = Err(ErrorCode::CoordinatorNotAvailable);
     ctx.respond_later(async move {
         match matched {

@@ -24,6 +24,7 @@ fn elect(partition: &Partition, leader: usize, epoch: i32) {
         ..PartitionRegistration::default()
     };
     let assignment = Assignment {
+        epoch_write: EpochWrite::AtOnce,
         local: NODES[0],
         registration: &registration,
         min_isr: 1,

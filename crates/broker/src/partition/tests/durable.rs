@@ -71,6 +71,7 @@ fn elect(partition: &Partition, leader: i32, epoch: i32) {
         ..PartitionRegistration::default()
     };
     let assignment = Assignment {
+        epoch_write: EpochWrite::AtOnce,
         local: NodeId(1),
         registration: &registration,
         min_isr: 1,

@@ -139,6 +139,7 @@ impl Cluster {
 
     fn learn(&mut self, node: usize) {
         let assignment = Assignment {
+            epoch_write: EpochWrite::AtOnce,
             local: NODES[node],
             registration: &self.registration,
             min_isr: 2,

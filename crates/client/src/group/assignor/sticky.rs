@@ -84,20 +84,27 @@ fn owners(members: &[&Candidate], topics: &PartitionCounts) -> BTreeMap<TopicPar
 /// The partitions of each member, by its position in `members`.
 struct Shares<'a> {
     members: Vec<&'a Candidate>,
-    partitions: Vec<BTreeSet<TopicPartition>>,
+    /// With each, whether the member had it before: those that it did not have come first, and move first.
+    partitions: Vec<BTreeSet<(bool, TopicPartition)>>,
+    owned: Vec<BTreeSet<&'a TopicPartition>>,
 }
 
 impl<'a> Shares<'a> {
     fn new(members: Vec<&'a Candidate>) -> Self {
         Self {
             partitions: vec![BTreeSet::new(); members.len()],
+            owned: members.iter().map(|it| it.owned.iter().collect()).collect(),
             members,
         }
     }
 
     fn give(&mut self, place: usize, partition: TopicPartition) {
+        let was_owned = self
+            .owned
+            .get(place)
+            .is_some_and(|it| it.contains(&partition));
         if let Some(partitions) = self.partitions.get_mut(place) {
-            partitions.insert(partition);
+            partitions.insert((was_owned, partition));
         }
     }
 
@@ -120,15 +127,15 @@ impl<'a> Shares<'a> {
     /// Moves partitions until no member has two more than another member that could take one. Each move brings two
     /// members closer together, so the loop ends.
     fn even_out(&mut self) {
-        while let Some((from, to, partition)) = self.next_move() {
+        while let Some((from, to, held)) = self.next_move() {
             if let Some(partitions) = self.partitions.get_mut(from) {
-                partitions.remove(&partition);
+                partitions.remove(&held);
             }
-            self.give(to, partition);
+            self.give(to, held.1);
         }
     }
 
-    fn next_move(&self) -> Option<(usize, usize, TopicPartition)> {
+    fn next_move(&self) -> Option<(usize, usize, (bool, TopicPartition))> {
         let mut places: Vec<usize> = (0..self.members.len()).collect();
         places.sort_by_key(|place| std::cmp::Reverse(self.load(*place)));
         let least = places.last().map_or(0, |place| self.load(*place));
@@ -136,16 +143,16 @@ impl<'a> Shares<'a> {
             if self.load(from) <= least + 1 {
                 return None;
             }
-            // Partitions that the member did not have before move first.
-            let owned = self.members.get(from).map(|member| &member.owned);
-            let is_owned = |p: &TopicPartition| owned.is_some_and(|owned| owned.contains(p));
-            let mut partitions: Vec<_> = self.partitions.get(from)?.iter().collect();
-            partitions.sort_by_cached_key(|partition| is_owned(partition));
-            for partition in partitions {
+            let partitions = self.partitions.get(from)?;
+            let mut next = partitions.first();
+            while let Some(held @ (was_owned, partition)) = next {
                 let to = self.least_loaded(partition)?;
                 if self.load(to) + 1 < self.load(from) {
-                    return Some((from, to, partition.clone()));
+                    return Some((from, to, held.clone()));
                 }
+                // What holds for one partition of a topic holds for all.
+                let last = TopicPartition::new(Arc::clone(&partition.topic), i32::MAX);
+                next = partitions.range((*was_owned, last)..).next();
             }
         }
         None
@@ -154,8 +161,12 @@ impl<'a> Shares<'a> {
     fn into_assignment(self) -> Assignment {
         let ids = self.members.iter().map(|member| member.member_id.clone());
         let partitions = self.partitions.into_iter();
-        ids.zip(partitions.map(|all| all.into_iter().collect()))
-            .collect()
+        let sorted = |all: BTreeSet<(bool, TopicPartition)>| {
+            let mut all: Vec<_> = all.into_iter().map(|(_, partition)| partition).collect();
+            all.sort_unstable();
+            all
+        };
+        ids.zip(partitions.map(sorted)).collect()
     }
 }
 
@@ -233,5 +244,14 @@ mod tests {
         let members = [candidate("a", &["t"], &[("t", 9), ("x", 0), ("t", -1)])];
         let target = assign(&members, &counts(&[("t", 1), ("x", 1)]));
         assert_eq!(shown(&target), "a: t-0");
+    }
+
+    /// A cubic search would take longer than a test may.
+    #[test]
+    fn a_second_member_gets_half_of_twenty_thousand_partitions() {
+        let all: Vec<_> = (0..20_000).map(|index| ("t", index)).collect();
+        let members = [candidate("a", &["t"], &all), candidate("b", &["t"], &[])];
+        let target = assign(&members, &counts(&[("t", 20_000)]));
+        assert!(target.values().all(|share| share.len() == 10_000));
     }
 }

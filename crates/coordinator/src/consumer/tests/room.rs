@@ -182,7 +182,9 @@ impl Room {
         let (image, delta) = replay(&self.image, self.image.offset() + 1, records).unwrap();
         self.image = image;
         let id = Arc::clone(&self.id);
-        self.step(|slot, env| consumer::on_topics(slot, &id, env, &delta));
+        self.step(|slot, env| {
+            consumer::on_topics(slot, &id, env, &consumer::ChangedTopics::of(&delta));
+        });
     }
 
     /// Asks whatever is in the slot, as a shard does.

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use clap::Args;
-use client::Admin;
 use inspect::Look;
 use tokio::time::Instant;
 
@@ -51,12 +50,14 @@ pub(crate) async fn run(health: &Health, context: &Context) -> Result {
     let until = Instant::now() + health.wait.unwrap_or_default();
     let health = loop {
         let is_last = Instant::now() + LOOK_EVERY >= until;
-        match look(context).await {
-            Ok(health) if health.is_healthy || is_last => break health,
+        let pause = match look(context).await {
+            Ok((health, _)) if health.is_healthy || is_last => break health,
+            Ok((_, pause)) => pause.min(until.saturating_duration_since(Instant::now())),
             // A cluster that is still starting does not answer yet.
             Err(failure) if is_last || failure.exit != Exit::Unreachable => return Err(failure),
-            _ => tokio::time::sleep(LOOK_EVERY).await,
-        }
+            Err(_) => Duration::ZERO,
+        };
+        tokio::time::sleep(pause.max(LOOK_EVERY)).await;
     };
     let reasons = &health.reasons;
     let word = match reasons.is_empty() {
@@ -78,10 +79,20 @@ pub(crate) async fn run(health: &Health, context: &Context) -> Result {
     }
 }
 
-async fn look(context: &Context) -> Result<inspect::Health> {
+/// The result, and the least pause before the next look.
+async fn look(context: &Context) -> Result<(inspect::Health, Duration)> {
     let admin = context.admin().await?;
     let look = Look::take(&admin).await?;
-    Ok(inspect::Health::of(&look, context.now_ms()))
+    Ok((
+        inspect::Health::of(&look, context.now_ms()),
+        pause_after(&look),
+    ))
+}
+
+/// A look costs its broker about 2 µs for each partition. Ten times as long a pause keeps that from slowing it down.
+fn pause_after(look: &Look) -> Duration {
+    let count = u32::try_from(look.partitions().len()).unwrap_or(u32::MAX);
+    Duration::from_micros(20).saturating_mul(count)
 }
 
 /// Prints a line whenever the result changes.
@@ -89,7 +100,11 @@ async fn watch(every: Duration, context: &Context) -> Result {
     let admin = context.admin().await?;
     let mut told = None;
     loop {
-        let (json, line) = judge(&admin, context).await;
+        let look = Look::take(&admin).await;
+        let pause = look
+            .as_ref()
+            .map_or(every, |look| pause_after(look).max(every));
+        let (json, line) = judge(look, context);
         if told.as_ref() != Some(&line) {
             match context.output.format {
                 Format::Json | Format::Jsonl => {
@@ -102,12 +117,12 @@ async fn watch(every: Duration, context: &Context) -> Result {
             }
             told = Some(line);
         }
-        tokio::time::sleep(every).await;
+        tokio::time::sleep(pause).await;
     }
 }
 
-async fn judge(admin: &Admin, context: &Context) -> (serde_json::Value, String) {
-    match Look::take(admin).await {
+fn judge(look: client::Result<Look>, context: &Context) -> (serde_json::Value, String) {
+    match look {
         Err(error) => {
             let failure = Failure::from(error);
             let json = serde_json::json!({ "isHealthy": false, "error": failure.to_json() });

@@ -1,0 +1,58 @@
+//! Where to find the partitions that an event concerns, so that it costs what it changes and not what exists.
+
+use imbl::{OrdMap, OrdSet};
+use types::{NodeId, PartitionIndex, TopicId};
+
+use crate::PartitionRegistration;
+
+/// Names a partition.
+pub(crate) type Key = (TopicId, PartitionIndex);
+
+/// Follows from the partitions of an image. Equal partitions give equal indexes, however they came about.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Index {
+    /// No set is empty.
+    by_replica: OrdMap<NodeId, OrdSet<Key>>,
+    offline: OrdSet<Key>,
+}
+
+impl Index {
+    /// The partitions that have this broker among their replicas.
+    pub(crate) fn of_replica(&self, broker: NodeId) -> impl Iterator<Item = Key> {
+        self.by_replica.get(&broker).into_iter().flatten().copied()
+    }
+
+    /// The partitions without a leader.
+    pub(crate) fn offline(&self) -> &OrdSet<Key> {
+        &self.offline
+    }
+
+    /// A partition has changed. Without `before` it is new, and without `after` it is gone.
+    pub(crate) fn on_change(
+        &mut self,
+        key: Key,
+        before: Option<&PartitionRegistration>,
+        after: Option<&PartitionRegistration>,
+    ) {
+        let [was_offline, is_offline] =
+            [before, after].map(|it| it.is_some_and(|it| !it.is_online()));
+        if is_offline && !was_offline {
+            self.offline.insert(key);
+        } else if was_offline && !is_offline {
+            self.offline.remove(&key);
+        }
+        let [old, new] = [before, after].map(|it| it.map_or(&[][..], |it| &it.replicas));
+        for added in new.iter().filter(|node| !old.contains(node)) {
+            self.by_replica.entry(*added).or_default().insert(key);
+        }
+        for removed in old.iter().filter(|node| !new.contains(node)) {
+            let is_empty = self.by_replica.get_mut(removed).is_some_and(|keys| {
+                keys.remove(&key);
+                keys.is_empty()
+            });
+            if is_empty {
+                self.by_replica.remove(removed);
+            }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! Clients that wait, or do not read, and what they cost others.
+
+use super::*;
+
+#[tokio::test]
+async fn requests_that_wait_leave_the_budget_to_others_and_still_count_for_their_connection() {
+    let server = start(Limits {
+        max_listener_bytes: 4000,
+        max_in_flight_bytes: 2500,
+        ..Limits::default()
+    });
+    let waiting: &[u8] = &[b'w'; 1000];
+    let mut busy = Vec::new();
+    for _ in 0..5 {
+        let mut peer = Peer::connect(&server).await;
+        peer.send(&[waiting; 4]).await;
+        busy.push(peer);
+    }
+    let dispatched = server.orders.wait_for_dispatched(15);
+    let dispatched = timeout(Duration::from_secs(30), dispatched).await;
+    dispatched.expect("three of each");
+    let mut other = Peer::connect(&server).await;
+    other.send(&[b"hello"]).await;
+    assert_eq!(other.receive().await.expect("answered"), b"hello");
+    assert_eq!(server.orders.dispatched.lock().len(), 16);
+}
+
+#[tokio::test]
+async fn responses_behind_one_that_waits_count_as_unsent() {
+    let server = start(Limits::default());
+    let mut peer = Peer::connect(&server).await;
+    peer.send(&[b"l1", b"b", b"b", b"b"]).await;
+    server.orders.wait_for_dispatched(2).await;
+    assert!(peer.has_nothing_to_read().await);
+    assert_eq!(server.orders.dispatched.lock().len(), 2);
+    server.orders.complete(b'1');
+    for _ in 0..4 {
+        peer.receive().await.expect("answered");
+    }
+}
+
+#[tokio::test]
+async fn a_client_that_reads_late_is_not_taken_for_one_that_stalls_in_a_frame() {
+    let server = start(Limits {
+        stall: Duration::from_millis(50),
+        ..Limits::default()
+    });
+    let mut peer = Peer::connect(&server).await;
+    peer.send(&[b"b".as_slice(); 32]).await;
+    tokio::time::sleep(Duration::from_millis(300)).await;
+    for _ in 0..32 {
+        peer.receive().await.expect("answered");
+    }
+}
+
+#[tokio::test]
+async fn a_connection_does_not_rest_while_frames_wait_for_their_turn() {
+    let server = start(Limits::default());
+    let mut peer = Peer::connect(&server).await;
+    // The first two turns take longer than a new connection has to be silent.
+    let mut frames = vec![b"s".as_slice(); 64];
+    frames.extend([b"0".as_slice(); 64]);
+    frames.push(b"last");
+    peer.send(&frames).await;
+    let answer = timeout(Duration::from_secs(30), peer.receive()).await;
+    assert_eq!(answer.expect("not lost").expect("answered"), b"last");
+}

@@ -1,0 +1,181 @@
+//! Deletes logs, or sets them aside, while the node runs.
+//!
+//! ```text
+//!  begin_deletion   the log is closed ─▶ its folder is renamed, many with one sync ─▶ its lines leave the checkpoints
+//!                                                                                  ─▶ its files go after their delay
+//! ```
+//!
+//! A start that finds the folder under its former name decides about it as about any other.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use types::TopicPartition;
+
+use super::LogDirs;
+use super::dir::Dir;
+use super::set_aside::{deleted_name, stray_name, unique_stray_name};
+use crate::Error;
+
+/// So many folders are renamed for one sync of their directory: about 20 ms, for which the next deletion waits.
+const RENAMES_PER_SYNC: usize = 500;
+/// See [`LogDirs::finish_few_deletions`].
+const FEW_MAX: usize = 100;
+
+/// A log that was closed and has a folder.
+struct Retired {
+    dir: Arc<Dir>,
+    file_delete_delay_ms: i64,
+}
+
+impl LogDirs {
+    /// Deletes a log: renames its folder to `topic-0.<unique>-delete`, durable on return;
+    /// [`housekeep`](Self::housekeep) removes the files later. Readers get
+    /// [`ReadError::Changed`](crate::ReadError::Changed).
+    ///
+    /// # Errors
+    /// If the disk returns an error, or the directory is offline. The log is closed nevertheless, and the next start
+    /// that finds its folder decides about it.
+    pub fn delete_log(&self, topic_partition: &TopicPartition) -> Result<(), Error> {
+        self.begin_deletion(topic_partition)?;
+        let mut holders = self
+            .dirs
+            .iter()
+            .filter(|it| it.is_deleting(topic_partition));
+        holders.try_for_each(|dir| self.finish_deletions(dir, || ()))
+    }
+
+    /// As [`delete_log`](Self::delete_log), but the folder is renamed later: by housekeeping, or before a log of the
+    /// same name is created.
+    ///
+    /// # Errors
+    /// If the directory is offline.
+    pub fn begin_deletion(&self, topic_partition: &TopicPartition) -> Result<(), Error> {
+        let _changing = self.changing.lock();
+        if let Some(retired) = self.retire(topic_partition, "the log was deleted")? {
+            let mut deleting = retired.dir.deleting.lock();
+            deleting.insert(topic_partition.clone(), retired.file_delete_delay_ms);
+        }
+        Ok(())
+    }
+
+    /// Renames the folders of deleted logs now where that takes only milliseconds. If the process ended before
+    /// housekeeping came, they would be set aside instead of removed.
+    pub fn finish_few_deletions(&self) {
+        for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
+            if dir.deleting.lock().len() <= FEW_MAX {
+                self.finish_deletions_or_warn(dir, || ());
+            }
+        }
+    }
+
+    pub(super) fn finish_deletions_or_warn(&self, dir: &Dir, on_sync: impl Fn()) {
+        if let Err(error) = self.finish_deletions(dir, on_sync) {
+            tracing::warn!(path = %dir.path().display(), %error, "cannot delete a log");
+        }
+    }
+
+    /// Renames all folders that wait for it. Returns the first error; those folders keep their names. `on_sync` is
+    /// called each time the disk has answered.
+    fn finish_deletions(&self, dir: &Dir, on_sync: impl Fn()) -> Result<(), Error> {
+        let mut result = Ok(());
+        while !dir.deleting.lock().is_empty() {
+            let _renaming = dir.state().lock(&dir.reopening)?;
+            let next: Vec<_> = {
+                let deleting = dir.deleting.lock();
+                let next = deleting.iter().take(RENAMES_PER_SYNC);
+                next.map(|(tp, delay_ms)| (tp.clone(), *delay_ms)).collect()
+            };
+            result = result.and(self.rename_deleted(dir, &next));
+            on_sync();
+            // Only now: until the checkpoints have forgotten a log, its missing folder would pass for a lost one.
+            let mut deleting = dir.deleting.lock();
+            for (topic_partition, _) in &next {
+                deleting.remove(topic_partition);
+            }
+        }
+        result
+    }
+
+    /// Lines are removed from the checkpoints only after the sync: as long as a folder exists, it needs them.
+    fn rename_deleted(&self, dir: &Dir, logs: &[(TopicPartition, i64)]) -> Result<(), Error> {
+        let now_ms = self.deps.clock.wall_ms();
+        let (mut renamed, mut result) = (Vec::new(), Ok(()));
+        for (tp, delay_ms) in logs {
+            match self.rename(dir, tp, &deleted_name(tp, now_ms)) {
+                Ok(path) => renamed.push((tp, path, now_ms.saturating_add(*delay_ms))),
+                Err(error) => result = result.and(Err(error)),
+            }
+        }
+        if !renamed.is_empty() {
+            self.sync_names(dir)?;
+        }
+        for (topic_partition, path, due_ms) in renamed {
+            dir.forget(topic_partition);
+            dir.removals.lock().add(due_ms, [path]);
+        }
+        result
+    }
+
+    /// Sets aside a log that the metadata does not know: renames its folder to `…-stray`, where it stays until an
+    /// operator removes it.
+    ///
+    /// # Errors
+    /// As [`delete_log`](Self::delete_log).
+    pub fn set_aside_stray(&self, topic_partition: &TopicPartition) -> Result<(), Error> {
+        let _changing = self.changing.lock();
+        match self.retire(topic_partition, "the log was set aside")? {
+            Some(retired) => self.rename_stray(&retired.dir, topic_partition).map(drop),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn rename_stray(
+        &self,
+        dir: &Dir,
+        topic_partition: &TopicPartition,
+    ) -> Result<PathBuf, Error> {
+        let name = match stray_name(topic_partition) {
+            Some(name) if !self.exists(&dir.path().join(&name))? => name,
+            _ => unique_stray_name(topic_partition, self.deps.clock.wall_ms()),
+        };
+        let path = self.rename(dir, topic_partition, &name)?;
+        self.sync_names(dir)?;
+        dir.forget(topic_partition);
+        Ok(path)
+    }
+
+    /// Closes a log and takes it out of the map of logs. `None` if it has no folder.
+    fn retire(&self, tp: &TopicPartition, reason: &str) -> Result<Option<Retired>, Error> {
+        let Some(open) = self.logs.write().remove(tp) else {
+            return Ok(None);
+        };
+        let dir = open.dir;
+        dir.log_count.fetch_sub(1, Ordering::Relaxed);
+        let (file_delete_delay_ms, is_in_memory) = {
+            // A reopening that is under way would bring the log back. The next one does not find it in the map.
+            let _reopening = dir.state().lock(&dir.reopening)?;
+            let mut log = dir.state().lock(&open.log)?;
+            log.retire(reason);
+            (log.config().file_delete_delay_ms, log.is_in_memory())
+        };
+        let has_folder = !is_in_memory || self.has_folder(&dir, tp)?;
+        Ok(has_folder.then_some(Retired {
+            dir,
+            file_delete_delay_ms,
+        }))
+    }
+
+    fn rename(&self, dir: &Dir, tp: &TopicPartition, name: &str) -> Result<PathBuf, Error> {
+        let (from, to) = (dir.path().join(tp.to_string()), dir.path().join(name));
+        let renamed = self.deps.disk.rename(&from, &to);
+        renamed.map_err(|e| dir.state().on_error(Error::io(&from, e)))?;
+        Ok(to)
+    }
+
+    fn sync_names(&self, dir: &Dir) -> Result<(), Error> {
+        let synced = self.deps.disk.sync_dir(dir.path());
+        synced.map_err(|e| dir.state().on_error(Error::io(dir.path(), e)))
+    }
+}
