@@ -12,6 +12,7 @@ FUZZ_SECONDS ?= 20
 RUNS ?= 2000
 SCENE ?=
 BENCH ?= --quick
+SCALE ?= crowd
 PACKAGES ?=
 SEED ?= 1
 # For tests: two for each processor, see .config/nextest.toml.
@@ -128,3 +129,8 @@ bench: setup ## micro-benchmarks of the hot paths, allocations counted
 bench-kafka: build ## three brokers beside three of Apache Kafka, in turns; BENCH='--pairs 5 e2e_1k' (tests/bench/README.md)
 	$(CARGO) build --release --locked -p benches --bin load
 	tests/bench/run $(BENCH)
+
+.PHONY: scale
+scale: build ## a healthy client in a crowd; SCALE=partitions: 100,000 with records; SCALE=million (tests/bench/README.md)
+	$(CARGO) build --release --locked -p benches --bin load
+	tests/bench/scale $(SCALE)

@@ -153,6 +153,10 @@ class Cluster:
         addresses = (f"127.0.0.1:{node.tls_port}" for node in self.nodes)
         return {"bootstrap": ",".join(addresses), "certificate": self.certificate}
 
+    def kill_all(self):
+        for node in self.nodes:
+            self.kill(node)
+
     def pids(self):
         return [node.process.pid for node in self.nodes if node.process.poll() is None]
 

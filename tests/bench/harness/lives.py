@@ -105,9 +105,9 @@ def chosen(one, controller, whom):
     return next(n for n in one.cluster.nodes if (n.number == controller) == is_controller)
 
 
-def idle_cpu_pct(one):
+def idle_cpu_pct(one, seconds=IDLE_S):
     before, began = one.cluster.cpu(), time.monotonic()
-    time.sleep(IDLE_S)
+    time.sleep(seconds)
     return 100 * (one.cluster.cpu() - before) / (time.monotonic() - began)
 
 

@@ -31,10 +31,11 @@ def wakeups(pid):
     return counts
 
 
-def rss_bytes(pid):
+def rss_bytes(pid, field="VmRSS:"):
+    """The memory of a process now; with "VmHWM:", the most that it ever had."""
     with open(f"/proc/{pid}/status") as status:
         for line in status:
-            if line.startswith("VmRSS:"):
+            if line.startswith(field):
                 return int(line.split()[1]) * 1024
     return 0
 

@@ -11,7 +11,7 @@ use types::ErrorCode;
 
 use crate::args::Args;
 use crate::leaders::TopicLeaders;
-use crate::link::Link;
+use crate::link::{self, Link};
 use crate::report;
 use crate::window::{Crew, Window};
 
@@ -49,6 +49,19 @@ impl Reader {
 
     /// Sends a fetch and waits for the response.
     pub(crate) fn fetch(&mut self) -> Result<FetchResponse> {
+        let response = self.link.call(&self.request(), FETCH_VERSION)?;
+        let code = ErrorCode::from_wire(response.error_code);
+        ensure!(response.error_code == 0, "fetch: {code:?}");
+        Ok(response)
+    }
+
+    /// Sends a fetch whose response is never read.
+    pub(crate) fn fetch_and_pause(&mut self) -> Result<()> {
+        let mut frame = link::frame(&self.request(), FETCH_VERSION)?;
+        self.link.writer.resend(&mut frame, 1)
+    }
+
+    fn request(&self) -> FetchRequest {
         let partitions = self.at.iter().map(|(partition, offset)| FetchPartition {
             partition: *partition,
             fetch_offset: *offset,
@@ -56,7 +69,7 @@ impl Reader {
             partition_max_bytes: self.partition_bytes_max,
             ..FetchPartition::default()
         });
-        let request = FetchRequest {
+        FetchRequest {
             replica_id: -1,
             max_wait_ms: self.max_wait_ms,
             min_bytes: 1,
@@ -68,11 +81,7 @@ impl Reader {
                 ..FetchTopic::default()
             }],
             ..FetchRequest::default()
-        };
-        let response = self.link.call(&request, FETCH_VERSION)?;
-        let code = ErrorCode::from_wire(response.error_code);
-        ensure!(response.error_code == 0, "fetch: {code:?}");
-        Ok(response)
+        }
     }
 
     /// Advances a partition and moves it to the end, so that each partition is the first of a response at times.
@@ -119,7 +128,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 }
 
 /// The number of records and bytes in batches that arrived inside the window.
-fn read_again_and_again(mut reader: Reader, window: &Window) -> Result<(u64, u64)> {
+pub(crate) fn read_again_and_again(mut reader: Reader, window: &Window) -> Result<(u64, u64)> {
     let (mut record_count, mut byte_count) = (0, 0);
     while !window.is_over() {
         let response = reader.fetch()?;

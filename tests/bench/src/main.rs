@@ -17,10 +17,12 @@ mod batches;
 mod calibrate;
 mod connections;
 mod consume;
+mod crowd;
 mod gap;
 mod latency;
 mod leaders;
 mod link;
+mod million;
 mod probes;
 mod produce;
 mod report;
@@ -68,6 +70,12 @@ fn run() -> Result<()> {
         "open" => transactions::open::run(&args),
         "ongoing" => transactions::open::count(&args),
         "gap" => gap::run(&args),
+        "crowd" => crowd::run(&args),
+        "stand-ins" => million::stand_ins::run(&args),
+        "topics" => million::clients::topics(&args),
+        "groups" => million::clients::groups(&args),
+        "listings" => million::clients::listings(&args),
+        "pings" => million::clients::pings(&args),
         "calibrate" => calibrate::run(&args),
         other => bail!("there is no load called {other:?}"),
     }

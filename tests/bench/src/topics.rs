@@ -7,7 +7,8 @@ use anyhow::{Context as _, Result, ensure};
 use protocol::Str;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+    CreateTopicsResponse,
 };
 use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::fetch::FetchResponse;
@@ -31,21 +32,32 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// How long the controller may not know brokers that have opened their ports already.
 const EARLY_MAX: Duration = Duration::from_secs(20);
 
-/// `--topic --partitions --replicas --configs KEY=VALUE,…`: creates the topic. Waits until each bootstrap server
-/// reports a leader and full ISR for all partitions, then until the leaders serve them: a broker may be named as
-/// leader long before it has created its logs. Prints the time for the creation and for each of the two steps.
+/// `--topic --partitions --replicas --configs KEY=VALUE,… --on ID,…`: creates the topic, with all replicas on the
+/// brokers of `--on` if it is given. Waits until each bootstrap server reports a leader and full ISR for all partitions,
+/// then until the leaders serve them: a broker may be named as leader long before it has created its logs. Prints the
+/// time for the creation and for each of the two steps.
 pub(crate) fn create(args: &Args) -> Result<()> {
     let clock = SystemClock::new();
     let topic = args.text("topic")?;
     let partition_count = args.number("partitions", 12)?;
+    let mut wanted = CreatableTopic {
+        name: topic.into(),
+        num_partitions: partition_count.min(PARTITIONS_AT_ONCE_MAX),
+        replication_factor: args.number("replicas", 3)?,
+        configs: configs(args)?,
+        ..CreatableTopic::default()
+    };
+    if let Ok(on) = args.text("on") {
+        let ids: Vec<i32> = on.split(',').map(str::parse).collect::<Result<_, _>>()?;
+        let assign = |partition_index| CreatableReplicaAssignment {
+            partition_index,
+            broker_ids: ids.clone(),
+        };
+        wanted.assignments = (0..partition_count).map(assign).collect();
+        (wanted.num_partitions, wanted.replication_factor) = (-1, -1);
+    }
     let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: topic.into(),
-            num_partitions: partition_count.min(PARTITIONS_AT_ONCE_MAX),
-            replication_factor: args.number("replicas", 3)?,
-            configs: configs(args)?,
-            ..CreatableTopic::default()
-        }],
+        topics: vec![wanted],
         timeout_ms: TIMEOUT_MS,
         ..CreateTopicsRequest::default()
     };
@@ -106,7 +118,7 @@ fn widen(link: &mut Link, topic: &str, partition_count: i32) -> Result<()> {
 }
 
 /// The error if the topic was not created.
-fn refused(answer: &CreateTopicsResponse) -> Option<(Option<ErrorCode>, Option<Str>)> {
+pub(crate) fn refused(answer: &CreateTopicsResponse) -> Option<(Option<ErrorCode>, Option<Str>)> {
     let mut topics = answer.topics.iter();
     let refused = topics.find(|topic| topic.error_code != 0)?;
     let code = ErrorCode::from_wire(refused.error_code);
@@ -159,7 +171,7 @@ fn await_everywhere(args: &Args, clock: &SystemClock) -> Result<()> {
                 clock.monotonic() < deadline,
                 "{topic} is not in sync on {address}"
             );
-            thread::park_timeout(PAUSE);
+            thread::park_timeout(args.seconds("pause", PAUSE.as_secs_f64())?);
         }
     }
     Ok(())
