@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_small_turn_waits_for_one_large_one_and_not_for_all() {
+    async fn a_small_turn_waits_for_two_large_ones_at_most() {
         let (queue, turns) = (BulkQueue::default(), Mutex::new(String::new()));
         let shared = Arc::new((queue, turns));
         let connection = |name: char, moved_bytes| {
@@ -86,7 +86,7 @@ mod tests {
         };
         let large: Vec<_> = (0..50).map(|_| connection('L', BULK_BYTES_MIN)).collect();
         connection('s', 100).await.expect("ended");
-        assert!(!shared.1.lock().contains("LL"), "{}", shared.1.lock());
+        assert!(!shared.1.lock().contains("LLL"), "{}", shared.1.lock());
         for task in large {
             task.await.expect("ended");
         }

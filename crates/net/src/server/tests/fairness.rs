@@ -60,8 +60,8 @@ async fn a_connection_does_not_rest_while_frames_wait_for_their_turn() {
     // The first two turns take longer than a new connection has to be silent.
     let mut frames = vec![b"s".as_slice(); 64];
     frames.extend([b"0".as_slice(); 64]);
-    frames.push(b"last");
+    frames.push(b"hello");
     peer.send(&frames).await;
     let answer = timeout(Duration::from_secs(30), peer.receive()).await;
-    assert_eq!(answer.expect("not lost").expect("answered"), b"last");
+    assert_eq!(answer.expect("not lost").expect("answered"), b"hello");
 }
