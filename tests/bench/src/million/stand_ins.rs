@@ -26,7 +26,7 @@ use crate::report;
 /// The real nodes have lower ids.
 const FIRST_ID: u8 = 11;
 const PATIENCE: Duration = Duration::from_mins(5);
-/// A broker's default, and what it takes while it waits to be let in.
+/// Kafka's default, and a shorter one while a stand-in waits to be let in.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 const IMPATIENT_INTERVAL: Duration = Duration::from_millis(200);
 
