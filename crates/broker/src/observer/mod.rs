@@ -17,7 +17,7 @@ mod unclaimed;
 
 use std::sync::Arc;
 
-use metadata::{Delta, MetadataImage, replay};
+use metadata::{Delta, MetadataImage, MetadataOffset, MetadataRecord, replay};
 use rpc::client::{MetadataTail, TailEvent};
 use tokio_util::sync::CancellationToken;
 use types::BrokerEpoch;
@@ -118,16 +118,18 @@ impl Observer {
     /// Replays the next event, if it brings records.
     async fn next(&mut self) -> Result<Option<Delta>, BrokerError> {
         let unreadable = |error: rpc::Error| BrokerError::Metadata(error.to_string());
-        let event = self.tail.next().await.map_err(unreadable)?;
-        let work = match &event {
+        let (offset, records, is_snapshot) = match self.tail.next().await.map_err(unreadable)? {
+            TailEvent::Entry { offset, records } => (offset, records, false),
+            TailEvent::Snapshot { offset, records } => (offset, records, true),
             TailEvent::HighWatermark(_) => return Ok(None),
-            TailEvent::Entry { records, .. } | TailEvent::Snapshot { records, .. } => {
-                // One record about a broker may change all its partitions.
-                records.len() + self.image.partition_count()
-            }
         };
+        // One record about a broker may change all its partitions.
+        let work = records.len() + self.image.partition_count();
         let (state, before) = (Arc::clone(&self.state), self.image.clone());
-        let replaying = move || replay_event(&state, before, event);
+        let replaying = move || match is_snapshot {
+            false => replay_entry(&state, before, offset, records),
+            true => replay_snapshot(&state, &before, offset, &records),
+        };
         let (image, delta) = match work <= SMALL_REPLAY_MAX {
             true => replaying()?,
             false => run_blocking(replaying).await??,
@@ -137,28 +139,39 @@ impl Observer {
     }
 }
 
-fn replay_event(
+fn replay_entry(
     state: &BrokerState,
     before: MetadataImage,
-    event: TailEvent,
+    offset: MetadataOffset,
+    records: Vec<MetadataRecord>,
+) -> Result<(MetadataImage, Delta), BrokerError> {
+    let (image, delta) = replay_checked(state, &before, offset, &records)?;
+    state.events.on_entry(before, image.clone(), records);
+    Ok((image, delta))
+}
+
+fn replay_snapshot(
+    state: &BrokerState,
+    before: &MetadataImage,
+    offset: MetadataOffset,
+    records: &[MetadataRecord],
+) -> Result<(MetadataImage, Delta), BrokerError> {
+    let (image, _) = replay_checked(state, &MetadataImage::empty(), offset, records)?;
+    let delta = Delta::between(before, &image);
+    state
+        .events
+        .on_entry(image.clone(), image.clone(), Vec::new());
+    Ok((image, delta))
+}
+
+fn replay_checked(
+    state: &BrokerState,
+    base: &MetadataImage,
+    offset: MetadataOffset,
+    records: &[MetadataRecord],
 ) -> Result<(MetadataImage, Delta), BrokerError> {
     let misfit = |error: metadata::ReplayError| BrokerError::Metadata(error.to_string());
-    match event {
-        TailEvent::Entry { offset, records } => {
-            let (image, delta) = replay(&before, offset, &records).map_err(misfit)?;
-            state.check_cluster(&image)?;
-            state.events.on_entry(before, image.clone(), records);
-            Ok((image, delta))
-        }
-        TailEvent::Snapshot { offset, records } => {
-            let (image, _) = replay(&MetadataImage::empty(), offset, &records).map_err(misfit)?;
-            state.check_cluster(&image)?;
-            let delta = Delta::between(&before, &image);
-            state
-                .events
-                .on_entry(image.clone(), image.clone(), Vec::new());
-            Ok((image, delta))
-        }
-        TailEvent::HighWatermark(_) => Ok((before, Delta::default())),
-    }
+    let (image, delta) = replay(base, offset, records).map_err(misfit)?;
+    state.check_cluster(&image)?;
+    Ok((image, delta))
 }

@@ -45,7 +45,9 @@ impl Remembered {
     ) -> &BTreeSet<Arc<str>> {
         let (before, matching) = self.matched.entry(Arc::clone(expression)).or_default();
         let now = image.topic_names();
-        if let Ok(regex) = regex::compile(expression) {
+        if now.since(before).next().is_some()
+            && let Ok(regex) = regex::compile(expression)
+        {
             for (name, has_come) in now.since(before) {
                 if !has_come {
                     matching.remove(name);
