@@ -1,15 +1,16 @@
 //! Closes all logs, so that the next start need not recover them.
 
 use std::sync::Arc;
-use std::thread;
 
 use parking_lot::Mutex;
 use types::{Offset, TopicPartition};
 
 use super::dir::Dir;
 use super::flush::flush;
+use super::parallel::for_each;
 use super::{LogDirs, SharedLog};
 use crate::Error;
+use crate::log::Completion;
 
 /// From so many logs on, the files of all are completed first and then synced together. Closing a log by itself takes
 /// four syncs.
@@ -47,8 +48,11 @@ impl LogDirs {
         let logs = self.logs_in(dir);
         if logs.len() >= MANY_LOGS_MIN {
             // What fails here fails again below, and is reported there.
-            self.for_each(&logs, |_, log| drop(log.lock().complete_files()));
+            for_each(&logs, self.recovery_threads_per_dir, |(_, log)| {
+                drop(log.lock().complete_files(Completion::WhatSavesTime));
+            });
             flush(dir, &logs);
+            self.summarize_all(dir, &logs);
         }
         let closed = self.close_logs(&logs);
         self.checkpoint(dir)?;
@@ -66,33 +70,12 @@ impl LogDirs {
 
     fn close_logs(&self, logs: &[(TopicPartition, SharedLog)]) -> Result<(), Error> {
         let first_error = Mutex::new(None);
-        self.for_each(logs, |tp, log| {
+        for_each(logs, self.recovery_threads_per_dir, |(tp, log)| {
             if let Err(error) = log.lock().close() {
                 tracing::warn!(partition = %tp, %error, "log not closed cleanly");
                 first_error.lock().get_or_insert(error);
             }
         });
         first_error.into_inner().map_or(Ok(()), Err)
-    }
-
-    /// With several threads, because each waits for the disk.
-    fn for_each(
-        &self,
-        logs: &[(TopicPartition, SharedLog)],
-        work: impl Fn(&TopicPartition, &SharedLog) + Sync,
-    ) {
-        let next = Mutex::new(logs.iter());
-        thread::scope(|scope| {
-            for _ in 0..self.recovery_threads_per_dir.min(logs.len()) {
-                scope.spawn(|| {
-                    loop {
-                        // A guard in the `let … else` would be held until the work is done.
-                        let next = next.lock().next();
-                        let Some((tp, log)) = next else { break };
-                        work(tp, log);
-                    }
-                });
-            }
-        });
     }
 }

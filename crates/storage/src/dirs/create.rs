@@ -49,7 +49,7 @@ impl LogDirs {
         let (dir, has_folder) = self.choose_dir(topic_partition, directory)?;
         dir.state().check()?;
         if has_folder {
-            self.open_log(&dir, topic_partition, Some(topic_id), config)?;
+            self.open_log(&dir, topic_partition, Some(topic_id), config, None)?;
         } else {
             dir.log_lost_folder(topic_partition);
             dir.forget_durably(topic_partition)?;

@@ -11,6 +11,7 @@ use types::{DirectoryId, Offset, TopicPartition};
 
 use super::hang::Watch;
 use super::rounds::Rounds;
+use super::summaries::Summarizing;
 use super::values::{DirStatus, Restart};
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskLock};
@@ -129,6 +130,7 @@ pub(super) struct Dir {
     /// Held while a log is reopened, so that it is not deleted meanwhile, and while deleted logs are renamed.
     pub(super) reopening: Mutex<()>,
     pub(super) rounds: Mutex<Rounds>,
+    pub(super) summarizing: Mutex<Summarizing>,
     pub(super) watch: Watch,
 }
 
@@ -202,6 +204,7 @@ impl Dir {
             is_reported_offline: AtomicBool::new(false),
             reopening: Mutex::default(),
             rounds: Mutex::new(Rounds::new(deps.clock.wall_ms())),
+            summarizing: Mutex::default(),
             watch: Watch::default(),
         })
     }
@@ -229,6 +232,7 @@ impl Dir {
             is_reported_offline: AtomicBool::new(false),
             reopening: Mutex::default(),
             rounds: Mutex::new(Rounds::new(0)),
+            summarizing: Mutex::default(),
             watch: Watch::default(),
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  every call      flush appended records, remove files whose delay is over: only of logs that need it
-//!  at intervals    high watermarks │ recovery points, log starts, unused files and memory │
+//!  at intervals    high watermarks │ recovery points, log starts, summaries, unused files and memory │
 //!                  retention, rolls │ silent producers
 //!  after 64 MiB    recovery points; later where there are more than 16,000 logs
 //! ```
@@ -174,6 +174,7 @@ impl LogDirs {
             log_failure("high watermarks", written);
         }
         self.remove_folders(dir, now_ms);
+        self.summarize_some(dir, due.checkpoint.then_some(&logs), now_ms);
         if due.checkpoint {
             buffers::trim();
         }

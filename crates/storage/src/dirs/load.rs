@@ -10,10 +10,11 @@ use types::{DirectoryId, TopicId, TopicPartition};
 
 use super::dir::{Checkpoint, Dir};
 use super::duplicate_logs::DuplicateLogs;
+use super::parallel::{LISTING_THREADS, for_each};
 use super::set_aside::{DELETE_SUFFIX, STRAY_SUFFIX};
 use super::{LogDirs, OpenLog, Restart};
 use crate::files::names::{self, Kind};
-use crate::log::read_topic_id;
+use crate::log::{Summary, read_topic_id};
 use crate::{Error, Log, LogConfig, OpenOptions, RecoveryReport};
 
 /// The name of Kafka's metadata log, which looks like a partition and is none of ours.
@@ -45,6 +46,9 @@ pub struct LoadReport {
 /// Decides for each log found how to open it.
 pub(super) type Decide<'a> = &'a (dyn Fn(&TopicPartition, Option<TopicId>) -> LoadDecision + Sync);
 
+/// What says whether a log is this node's replica.
+type Rules<'a> = (Decide<'a>, &'a DuplicateLogs);
+
 impl LogDirs {
     /// Opens every log found, several at a time (`num.recovery.threads.per.data.dir`). `decide` returns the settings of
     /// each. Blocks until all are open.
@@ -67,20 +71,8 @@ impl LogDirs {
         let duplicates = &self.find_duplicates(&found, decide);
         thread::scope(|scope| {
             for (dir, found) in found {
-                let thread_count = self.recovery_threads_per_dir.min(found.len());
-                let found = Arc::new(Mutex::new(found));
-                for _ in 0..thread_count {
-                    let (found, report) = (Arc::clone(&found), &report);
-                    scope.spawn(move || {
-                        loop {
-                            // A guard in the `let … else` would be held until the log is open.
-                            let next = found.lock().pop();
-                            let Some(topic_partition) = next else { break };
-                            self.load_one(dir, topic_partition, decide, duplicates, report);
-                            self.opening.done.fetch_add(1, Ordering::Relaxed);
-                        }
-                    });
-                }
+                let report = &report;
+                scope.spawn(move || self.load_dir(dir, found, (decide, duplicates), report));
             }
         });
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
@@ -169,15 +161,42 @@ impl LogDirs {
         found
     }
 
+    /// Opens the logs whose folders are as their summaries say, then the others.
+    fn load_dir(
+        &self,
+        dir: &Arc<Dir>,
+        found: Vec<TopicPartition>,
+        rules: Rules<'_>,
+        report: &Mutex<LoadReport>,
+    ) {
+        let summaries = self.summaries_at_start(dir);
+        let (summarized, others): (Vec<_>, _) =
+            found.into_iter().partition(|it| summaries.contains_key(it));
+        let others = Mutex::new(others);
+        for_each(summarized, LISTING_THREADS, |topic_partition| {
+            let files = (self.deps.disk).list(&dir.path().join(topic_partition.to_string()));
+            let both = summaries.get(&topic_partition).zip(files.ok());
+            match both.and_then(|(bytes, files)| Summary::of_folder(bytes, &files)) {
+                None => others.lock().push(topic_partition),
+                summary => self.load_one(dir, topic_partition, summary, rules, report),
+            }
+        });
+        let load = |topic_partition| self.load_one(dir, topic_partition, None, rules, report);
+        for_each(others.into_inner(), self.recovery_threads_per_dir, load);
+    }
+
     fn load_one(
         &self,
         dir: &Arc<Dir>,
         topic_partition: TopicPartition,
-        decide: Decide<'_>,
-        duplicates: &DuplicateLogs,
+        summary: Option<Summary>,
+        (decide, duplicates): Rules<'_>,
         report: &Mutex<LoadReport>,
     ) {
-        let loaded = self.decide_on(dir, &topic_partition, decide);
+        let loaded = match summary.as_ref().map(|it| Some(it.topic_id)) {
+            Some(topic_id) => Ok((topic_id, decide(&topic_partition, topic_id))),
+            None => self.decide_on(dir, &topic_partition, decide),
+        };
         let loaded = loaded.and_then(|(topic_id, decision)| {
             let is_replica =
                 |directory| self.is_replica(dir, &topic_partition, directory, duplicates);
@@ -189,7 +208,7 @@ impl LogDirs {
                 LoadDecision::Stray => None,
             };
             if let Some(config) = config {
-                let opened = self.open_log(dir, &topic_partition, topic_id, config)?;
+                let opened = self.open_log(dir, &topic_partition, topic_id, config, summary)?;
                 let opened = (topic_partition.clone(), opened);
                 report.lock().opened.push(opened);
             } else {
@@ -202,6 +221,7 @@ impl LogDirs {
             dir.note_failed_log(topic_partition.clone());
             report.lock().failed.push((topic_partition, error));
         }
+        self.opening.done.fetch_add(1, Ordering::Relaxed);
     }
 
     /// The topic id in the folder, and what to do with the log if the partition has no other.
@@ -248,9 +268,17 @@ impl LogDirs {
         topic_partition: &TopicPartition,
         topic_id: Option<TopicId>,
         config: LogConfig,
+        summary: Option<Summary>,
     ) -> Result<RecoveryReport, Error> {
         let options = options(dir, topic_partition, topic_id, config);
-        let opened = Log::open_in(options, self.deps.clone(), dir.state().clone());
+        let (deps, state) = (self.deps.clone(), dir.state().clone());
+        let opened = match summary.filter(|it| it.fits(&options)) {
+            Some(it) => Ok((
+                Log::of_summary(it, options, deps, state),
+                RecoveryReport::default(),
+            )),
+            None => Log::open_in(options, deps, state),
+        };
         let (mut log, report) = opened.map_err(|error| match error.is_failed_sync() {
             true => dir.state().on_error(error),
             // A single log that cannot be read, or does not fit into memory, does not affect the other logs.

@@ -3,7 +3,7 @@
 //! ```text
 //!  <log dir>/.lock  meta.properties  .kafka_cleanshutdown  boot-id
 //!            recovery-point-offset-checkpoint  log-start-offset-checkpoint
-//!            replication-offset-checkpoint  cleaner-offset-checkpoint
+//!            replication-offset-checkpoint  cleaner-offset-checkpoint  log-summaries
 //!            topic-0/…  topic-1/…  topic-0.<32 hex digits>-delete/…  topic-7-stray/…
 //! ```
 //!
@@ -27,9 +27,11 @@ mod housekeeping;
 mod identity;
 mod load;
 mod lost_folder;
+mod parallel;
 mod reopen;
 mod rounds;
 mod set_aside;
+mod summaries;
 #[cfg(test)]
 mod tests;
 mod values;

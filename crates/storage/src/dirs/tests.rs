@@ -24,6 +24,7 @@ mod hang;
 mod in_memory;
 mod many;
 mod reopen;
+mod summaries;
 mod young;
 
 const NOW_MS: i64 = 1_700_000_000_000;

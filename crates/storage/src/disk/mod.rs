@@ -28,7 +28,7 @@ pub struct DirEntry {
     pub is_dir: bool,
     /// Size of a file.
     pub size_bytes: u64,
-    /// When it was last written, in milliseconds since 1970.
+    /// When a file was last written, in milliseconds since 1970.
     pub modified_ms: i64,
 }
 

@@ -259,16 +259,23 @@ impl Disk for RealDisk {
             let Ok(name) = entry.file_name().into_string() else {
                 continue;
             };
-            // Files may be removed while the directory is read, so a listing is never exact.
-            let Ok(metadata) = entry.metadata() else {
-                continue;
-            };
-            let modified = metadata.modified()?.duration_since(UNIX_EPOCH);
+            // Asking for a file's size reads its inode, and a log directory may have 100,000 folders.
+            let is_dir = entry.file_type().is_ok_and(|it| it.is_dir());
+            let (mut size_bytes, mut modified_ms) = (0, 0);
+            if !is_dir {
+                // Files may be removed while the directory is read, so a listing is never exact.
+                let Ok(metadata) = entry.metadata() else {
+                    continue;
+                };
+                let modified = metadata.modified()?.duration_since(UNIX_EPOCH);
+                size_bytes = metadata.len();
+                modified_ms = modified.map_or(0, |d| i64::try_from(d.as_millis()).unwrap_or(0));
+            }
             entries.push(DirEntry {
                 name,
-                is_dir: metadata.is_dir(),
-                size_bytes: metadata.len(),
-                modified_ms: modified.map_or(0, |d| i64::try_from(d.as_millis()).unwrap_or(0)),
+                is_dir,
+                size_bytes,
+                modified_ms,
             });
         }
         entries.sort_by(|a, b| a.name.cmp(&b.name));

@@ -7,6 +7,7 @@ pub(crate) mod clean_shutdown;
 pub(crate) mod meta_properties;
 pub(crate) mod names;
 pub(crate) mod partition_metadata;
+pub(crate) mod summaries;
 
 use std::fmt;
 

@@ -28,6 +28,18 @@ use crate::segment::Segment;
 /// A new producer snapshot is written at least every 64 MiB. Recovery reads the log from the last one on.
 const SNAPSHOT_INTERVAL_BYTES: u64 = 64 << 20;
 
+/// A start reads this much of a log for its producers as fast as their snapshot.
+const SNAPSHOT_SAVES_BYTES_MIN: u64 = 64 << 10;
+
+/// Which files a log gets when it is closed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Completion {
+    /// Both indexes and a snapshot of the producers.
+    AsKafka,
+    /// Only those that make the next start faster. Creating three files for each of 100,000 logs takes 20 s.
+    WhatSavesTime,
+}
+
 /// What a flush has to sync. It runs without the log's lock.
 #[derive(Debug)]
 #[must_use = "nothing is durable until it has run"]
@@ -210,6 +222,7 @@ impl Log {
 
     /// Tells housekeeping that it has work to do for this log.
     pub(super) fn note_chores(&mut self) {
+        self.is_summarized = false;
         if !std::mem::replace(&mut self.is_noted, true) {
             self.dir_state.note_log(&self.topic_partition);
         }
@@ -255,13 +268,19 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the active segment's indexes and the newest producer snapshot as Kafka does at a shutdown.
-    fn complete_caches(&mut self) -> Result<(), Error> {
-        if self.seal_active_indexes()? {
+    /// Writes the active segment's indexes and the newest producer snapshot for a shutdown.
+    fn complete_caches(&mut self, completion: Completion) -> Result<(), Error> {
+        let wants_all = completion == Completion::AsKafka;
+        let has_entries = self.active_segment().indexes.read().offsets.len() > 0;
+        let wants_snapshot = wants_all
+            || self.producers.has_transactions()
+            || self.bytes_since_snapshot() >= SNAPSHOT_SAVES_BYTES_MIN;
+        if (wants_all || has_entries) && self.seal_active_indexes()? {
+            self.is_summarized = false;
             let active = Arc::clone(self.active_segment());
             self.unsynced.sealed.push(active);
         }
-        if self.snapshots.last() != Some(&self.log_end_offset) {
+        if wants_snapshot && self.snapshots.last() != Some(&self.log_end_offset) {
             self.write_producer_snapshot(self.log_end_offset)?;
         }
         Ok(())
@@ -293,7 +312,7 @@ impl Log {
     /// # Errors
     /// As [`Log::flush`]. The log then does not count as cleanly closed.
     pub fn close(&mut self) -> Result<(), Error> {
-        self.complete_files()?;
+        self.complete_files(Completion::AsKafka)?;
         self.flush()?;
         self.close_files();
         self.offline = Some("the log was closed".to_owned());
@@ -301,7 +320,7 @@ impl Log {
     }
 
     /// Writes all that [`close`](Self::close) does, and syncs nothing. If a flush follows, closing waits for no disk.
-    pub(crate) fn complete_files(&mut self) -> Result<(), Error> {
+    pub(crate) fn complete_files(&mut self, completion: Completion) -> Result<(), Error> {
         self.check_online()?;
         if self.active.completed_at == Some(self.log_end_offset) {
             return Ok(());
@@ -311,7 +330,7 @@ impl Log {
         // A log without records stays as it is, and waits for no disk.
         let is_young =
             self.is_in_memory || (self.unsynced.folder.is_some() && self.log_end_offset == 0);
-        if !is_young && let Err(error) = self.complete_caches() {
+        if !is_young && let Err(error) = self.complete_caches(completion) {
             if !error.is_disk_full() {
                 return Err(error);
             }

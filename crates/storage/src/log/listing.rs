@@ -12,6 +12,14 @@ use crate::Error;
 use crate::disk::{DirEntry, Disk, write_all_at};
 use crate::files::names::{self, Kind};
 use crate::files::{SMALL_FILE_BYTES_MAX, partition_metadata};
+use crate::segment::{Indexes, Segment};
+
+/// The files of a log at rest, beside those with an offset in their name.
+const USUAL_FILES: [&str; 3] = [
+    partition_metadata::NAME,
+    super::EPOCHS_FILE,
+    super::known_segments::NAME,
+];
 
 /// A segment according to the directory listing.
 #[derive(Debug, Clone, Copy, Default)]
@@ -24,6 +32,19 @@ pub(super) struct ListedSegment {
 }
 
 impl ListedSegment {
+    /// How many entries the files of the offset index and the time index have.
+    pub(super) fn entry_counts(&self) -> (u64, u64) {
+        let offsets = self.offset_index_bytes.unwrap_or(0) / 8;
+        (offsets, self.time_index_bytes.unwrap_or(0) / 12)
+    }
+
+    /// The segment, with all of its files trusted.
+    pub(super) fn to_segment(self, disk: &Arc<dyn Disk>, dir: &Arc<Path>, base: Offset) -> Segment {
+        let (offsets, times) = self.entry_counts();
+        let indexes = Indexes::of_files(disk, dir, base, offsets, times);
+        Segment::new(disk, dir, base, self.size_bytes, self.modified_ms, indexes)
+    }
+
     /// Whether the index files, judged by their sizes, may belong to a sealed segment, whose time index has at least
     /// one entry.
     pub(super) fn has_plausible_indexes(&self) -> bool {
@@ -42,6 +63,7 @@ pub(super) struct Listing {
     pub(super) has_epochs: bool,
     pub(super) has_known_segments: bool,
     pub(super) has_known_aborts: bool,
+    pub(super) has_lowered: bool,
 }
 
 impl Listing {
@@ -62,20 +84,34 @@ impl Listing {
             }
         }
         for entry in &entries {
-            listing.note_index(disk, dir, entry)?;
+            if !listing.note_index(entry) {
+                remove(disk, dir, &entry.name)?;
+            }
         }
         Ok(listing)
     }
 
-    /// Notes the sizes of index files, and removes those without a segment.
-    fn note_index(
-        &mut self,
-        disk: &Arc<dyn Disk>,
-        dir: &Path,
-        entry: &DirEntry,
-    ) -> Result<(), Error> {
+    /// `None` unless the files are those of a log without transactions in which nothing is unfinished.
+    pub(super) fn of_settled(entries: &[DirEntry]) -> Option<Self> {
+        let is_usual = |entry: &DirEntry| match names::parse(&entry.name) {
+            Some((_, kind)) => kind != Kind::TransactionIndex,
+            None => USUAL_FILES.contains(&entry.name.as_str()),
+        };
+        let mut listing = Self::default();
+        entries.iter().for_each(|entry| listing.note(entry));
+        let is_settled = entries
+            .iter()
+            .all(|it| is_usual(it) && listing.note_index(it))
+            && entries.iter().any(|it| it.name == partition_metadata::NAME)
+            && !listing.segments.is_empty()
+            && (listing.segments.values().rev().skip(1)).all(ListedSegment::has_plausible_indexes);
+        is_settled.then_some(listing)
+    }
+
+    /// Notes the size of an index file. Returns `false` for one without a segment.
+    fn note_index(&mut self, entry: &DirEntry) -> bool {
         let Some((offset, kind)) = names::parse(&entry.name) else {
-            return Ok(());
+            return true;
         };
         let segment = self.segments.get_mut(&offset);
         match (kind, segment) {
@@ -85,9 +121,9 @@ impl Listing {
                 segment.offset_index_bytes = Some(entry.size_bytes);
             }
             (Kind::TimeIndex, Some(segment)) => segment.time_index_bytes = Some(entry.size_bytes),
-            (_, None) => remove(disk, dir, &entry.name)?,
+            (_, None) => return false,
         }
-        Ok(())
+        true
     }
 
     fn note(&mut self, entry: &DirEntry) {
@@ -96,6 +132,7 @@ impl Listing {
         }
         self.has_known_segments |= entry.name == super::known_segments::NAME;
         self.has_known_aborts |= entry.name == super::known_aborts::NAME;
+        self.has_lowered |= entry.name == super::lowered::NAME;
         let Some((offset, kind)) = names::parse(&entry.name) else {
             return;
         };

@@ -41,6 +41,7 @@ mod reserve;
 mod retention;
 mod roll;
 mod stock;
+mod summary;
 mod swap;
 mod swap_recovery;
 mod transactions;
@@ -72,6 +73,7 @@ pub use age::SegmentTimes;
 use cleaning::Cleaning;
 pub(crate) use cleaning::CleaningView;
 pub use cleaning::Dirtiness;
+pub(crate) use flush::Completion;
 pub use flush::FlushJob;
 use known_segments::Missing;
 pub(crate) use listing::read_topic_id;
@@ -80,6 +82,7 @@ pub use reader::LogReader;
 use reserve::Reservation;
 pub use retention::RetiredSegment;
 pub use stock::take_stock;
+pub(crate) use summary::Summary;
 pub(crate) use swap::{CleanedFiles, Group};
 pub use values::{
     AppendInfo, LogDeps, OpenOptions, ReadResult, RecoveryReport, Shutdown, TimestampOffset,
@@ -118,6 +121,8 @@ pub struct Log {
     syncing: Syncing,
     /// Whether housekeeping was told to visit this log: see [`Log::has_chores`].
     is_noted: bool,
+    /// Whether nothing has changed since [`Log::summarize`].
+    is_summarized: bool,
     /// Whether the log exists only in memory, because nothing was written to it yet.
     is_in_memory: bool,
     epochs_file: EpochsFile,
@@ -151,7 +156,7 @@ enum EpochsFile {
     Due,
     /// The file is outdated, because the disk was full. The next flush tries again.
     Behind,
-    /// The file lacks the epoch of a new leader, and is written before its first records.
+    /// The file differs in epochs that have no records, such as a new leader's, and is written before the next records.
     Deferred,
 }
 

@@ -24,7 +24,7 @@ use crate::epochs::Epochs;
 use crate::files::names::{self, Kind};
 use crate::producers::Producers;
 use crate::removals::Removals;
-use crate::segment::{Indexes, Segment};
+use crate::segment::Segment;
 
 impl Log {
     /// Opens a log. If its folder does not exist, it is created, and becomes durable with the first records. After
@@ -53,8 +53,11 @@ impl Log {
         let (lowered, listing, known) = if is_new {
             (None, Listing::default(), None)
         } else {
-            let lowered = LoweredOffsets::read(&disk, &dir)?;
             let listing = Listing::read(&disk, &dir)?;
+            let lowered = match listing.has_lowered {
+                true => LoweredOffsets::read(&disk, &dir)?,
+                false => None,
+            };
             let known = match listing.has_known_segments {
                 true => KnownSegments::read(&disk, &dir),
                 false => None,
@@ -133,6 +136,7 @@ impl Log {
             unsynced: Unsynced::default(),
             syncing: Syncing::default(),
             is_noted: false,
+            is_summarized: false,
             is_in_memory: false,
             epochs_file: EpochsFile::Current,
             truncation_count: 0,
@@ -254,11 +258,7 @@ impl Log {
         listed: &ListedSegment,
         report: &mut RecoveryReport,
     ) -> Result<Arc<Segment>, Error> {
-        let offsets = listed.offset_index_bytes.unwrap_or(0) / 8;
-        let times = listed.time_index_bytes.unwrap_or(0) / 12;
-        let indexes = Indexes::of_files(self.disk(), &self.dir, base, offsets, times);
-        let (size, modified) = (listed.size_bytes, listed.modified_ms);
-        let segment = Segment::new(self.disk(), &self.dir, base, size, modified, indexes);
+        let segment = listed.to_segment(self.disk(), &self.dir, base);
         if !listed.has_plausible_indexes() {
             segment.rebuild_indexes(self.config.index_interval_bytes)?;
             report.rebuilt_indexes += 1;

@@ -107,7 +107,8 @@ impl LogReader {
     /// Like [`read`](Self::read), but never waits for the disk.
     ///
     /// # Errors
-    /// [`ReadError::WouldBlock`] if the bytes are not in the page cache, else as [`read`](Self::read).
+    /// [`ReadError::WouldBlock`] if the bytes are not in the page cache, or are many and were lately read from the
+    /// disk; else as [`read`](Self::read).
     pub fn try_read_cached(
         &self,
         offset: Offset,

@@ -87,7 +87,7 @@ pub(super) fn walk(
     let indexes = Indexes::of_files(disk, dir, base_offset, 0, 0);
     let (size, modified) = (listed.size_bytes, listed.modified_ms);
     let segment = Segment::new(disk, dir, base_offset, size, modified, indexes);
-    let trusted = ValidEntries::read(disk, &segment, rules)?;
+    let trusted = ValidEntries::read(disk, &segment, listed, rules)?;
     let start = trusted.position();
     if rules.shutdown == Shutdown::FailedSync {
         // Written again before it is verified: what is found to be sound is then covered by the next sync.
@@ -106,6 +106,10 @@ pub(super) fn walk(
         epochs: Vec::new(),
         verified_from: None,
         had_indexes: trusted.is_whole,
+        has_index_file: listed
+            .offset_index_bytes
+            .or(listed.time_index_bytes)
+            .is_some(),
     };
     let scan = walk.segment.scan(start, base_offset);
     let mut scan = scan.map_err(|e| walk.segment.corrupt(e.into()))?;
@@ -123,8 +127,16 @@ struct ValidEntries {
 }
 
 impl ValidEntries {
-    fn read(disk: &Arc<dyn Disk>, segment: &Segment, rules: &Rules) -> Result<Self, Error> {
-        let read = |kind| {
+    fn read(
+        disk: &Arc<dyn Disk>,
+        segment: &Segment,
+        listed: &ListedSegment,
+        rules: &Rules,
+    ) -> Result<Self, Error> {
+        let read = |kind, size_bytes: Option<u64>| {
+            if size_bytes.is_none_or(|bytes| bytes == 0) {
+                return Ok(size_bytes.map(|_| Vec::new()));
+            }
             let path = segment.path(kind);
             match disk.read(&path, INDEX_BYTES_MAX) {
                 Ok(bytes) => Ok(Some(bytes)),
@@ -132,7 +144,8 @@ impl ValidEntries {
                 Err(e) => Err(Error::io(&path, e)),
             }
         };
-        let (offsets, times) = (read(Kind::OffsetIndex)?, read(Kind::TimeIndex)?);
+        let offsets = read(Kind::OffsetIndex, listed.offset_index_bytes)?;
+        let times = read(Kind::TimeIndex, listed.time_index_bytes)?;
         let were_there = offsets.is_some() && times.is_some();
         let (offsets, times) = (offsets.unwrap_or_default(), times.unwrap_or_default());
         let size = i64::try_from(segment.size_bytes()).unwrap_or(i64::MAX);
@@ -175,6 +188,7 @@ struct Walk {
     epochs: Vec<(LeaderEpoch, Offset)>,
     verified_from: Option<Offset>,
     had_indexes: bool,
+    has_index_file: bool,
 }
 
 /// Checks that the segment reaches to the next one. A gap that is wider than a segment can be is accepted: compaction
@@ -250,7 +264,11 @@ impl Walk {
         if rules.is_active() && rules.shutdown != Shutdown::Clean {
             reserve::give_back_after_crash(&self.segment);
         }
-        if rules.shutdown != Shutdown::Clean || is_cut || !self.had_indexes {
+        // As while it is written, an active segment gets its index files with their first entries.
+        let needs_files = !rules.is_active()
+            || self.has_index_file
+            || self.segment.indexes.read().has_unwritten();
+        if needs_files && (rules.shutdown != Shutdown::Clean || is_cut || !self.had_indexes) {
             self.write_indexes(rules, report)?;
         }
         Ok(ScanResult {

@@ -166,6 +166,19 @@ impl<E: Entry> Index<E> {
         }
     }
 
+    /// As [`last`](Self::last); `None` if that would read the file.
+    pub(crate) fn last_in_memory(&self) -> Option<Option<E>> {
+        let last = self.recent.last().copied();
+        (last.is_some() || self.written == 0).then_some(last)
+    }
+
+    /// Continues an index [of a file](Self::of_file) that ends with this entry.
+    pub(crate) fn resume(&mut self, last: Option<E>, is_synced: bool) {
+        self.recent = last.into_iter().collect();
+        self.recent_written = self.recent.len();
+        self.is_unsynced = last.is_some() && !is_synced;
+    }
+
     /// The last entry with a key of at most `key`, if it is in memory.
     pub(crate) fn floor_in_memory(&self, key: E::Key) -> Option<E> {
         let after = self.recent.partition_point(|entry| entry.key() <= key);

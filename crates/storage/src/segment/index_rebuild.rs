@@ -34,6 +34,16 @@ impl IndexBuilder {
         self
     }
 
+    /// Continues so many bytes behind the last entry.
+    pub(crate) fn after(mut self, bytes_since_entry: u64) -> Self {
+        self.bytes_since_entry = bytes_since_entry;
+        self
+    }
+
+    pub(crate) fn bytes_since_entry(&self) -> u64 {
+        self.bytes_since_entry
+    }
+
     pub(crate) fn set_interval_bytes(&mut self, interval_bytes: u64) {
         self.interval_bytes = interval_bytes;
     }
