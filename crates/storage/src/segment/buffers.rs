@@ -13,10 +13,11 @@ const POOLED_MIN_BYTES: usize = 32 * 1024;
 /// One pool for the whole process.
 static BUFFERS: Buffers = Buffers::new();
 
-/// Idle buffers in three sizes, 19 MiB at most. Locked for a push or a pop only.
+/// Idle buffers, 27 MiB at most. From 256 KiB on, each size is about half as large again as the one before, because a
+/// response keeps its whole buffer and is charged only for its records. Locked for a push or a pop only.
 #[derive(Debug)]
 struct Buffers {
-    size_classes: [SizeClass; 3],
+    size_classes: [SizeClass; 7],
 }
 
 #[derive(Debug)]
@@ -41,7 +42,11 @@ impl Buffers {
         Self {
             size_classes: [
                 SizeClass::new(64 * 1024, 16),
-                SizeClass::new(256 * 1024, 8),
+                SizeClass::new(136 * 1024, 8),
+                SizeClass::new(272 * 1024, 8),
+                SizeClass::new(400 * 1024, 4),
+                SizeClass::new(544 * 1024, 4),
+                SizeClass::new(784 * 1024, 4),
                 // Enough for the 1 MiB that a consumer requests per partition, and for the bytes in front that a search
                 // has to read.
                 SizeClass::new((1024 + 64) * 1024, 15),
@@ -166,14 +171,14 @@ mod tests {
     #[test]
     fn few_buffers_are_idle_and_none_after_a_trim() {
         let buffers = Buffers::new();
-        for len in [POOLED_MIN_BYTES, 100_000, 300_000] {
+        for len in buffers.size_classes.iter().map(|it| it.buffer_bytes) {
             let many: Vec<_> = (0..40).map(|_| buffers.take(len)).collect();
             many.into_iter().for_each(|bytes| buffers.put_back(bytes));
         }
         let idle_bytes =
             |size_class: &SizeClass| size_class.idle.lock().len() * size_class.buffer_bytes;
         let sum = || buffers.size_classes.iter().map(idle_bytes).sum::<usize>();
-        assert!((18 << 20..=19 << 20).contains(&sum()), "{}", sum());
+        assert!((26 << 20..=27 << 20).contains(&sum()), "{}", sum());
         buffers.trim();
         assert_eq!(sum(), 0);
     }
@@ -184,5 +189,13 @@ mod tests {
         buffer.as_mut().copy_from_slice(b"abc");
         let slice = buffer.freeze().slice(1..);
         assert_eq!(&slice[..], b"bc");
+    }
+
+    #[test]
+    fn a_large_buffer_is_at_most_half_as_large_again_as_its_read() {
+        let buffers = Buffers::new();
+        for len in (256 << 10..=LARGE).step_by(10_000) {
+            assert!(buffers.take(len).len() <= len * 3 / 2, "{len}");
+        }
     }
 }

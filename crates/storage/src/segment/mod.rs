@@ -62,6 +62,8 @@ pub(crate) struct Segment {
     size_bytes: AtomicU64,
     /// The part that reads have to verify. Locked for a few instructions only.
     unverified: Mutex<Unverified>,
+    /// Reads below this position have lately missed the page cache. Only a hint.
+    cold_until: AtomicU64,
     /// Set before bytes below `size_bytes` are truncated, or the file is removed.
     is_changed: AtomicBool,
     /// Whether the file was gone at the last attempt to open it.
@@ -153,6 +155,7 @@ impl Segment {
             file: Arc::default(),
             size_bytes: AtomicU64::new(size_bytes),
             unverified: Mutex::new(Unverified::below(size_bytes)),
+            cold_until: AtomicU64::new(0),
             is_changed: AtomicBool::new(false),
             is_lost: AtomicBool::new(false),
             has_lost_writes: Mutex::new(false),
@@ -286,8 +289,9 @@ impl Segment {
         self.file.close();
     }
 
-    /// Closes the file if it was not used since the last call.
+    /// Closes the file if it was not used since the last call, and forgets what was not in the page cache.
     pub(crate) fn close_if_unused(&self) {
+        self.cold_until.store(0, Ordering::Relaxed);
         self.file.close_if_unused();
     }
 

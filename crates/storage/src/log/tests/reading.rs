@@ -1,4 +1,4 @@
-//! Reads that continue in the next segment.
+//! Reads that continue in the next segment, and reads that must not wait.
 
 use super::*;
 
@@ -35,4 +35,26 @@ fn a_reader_continues_after_a_segment_whose_files_are_gone() {
     let log = bench.open(9, Shutdown::Clean);
     let read = log.reader().read(3, 1, Offset::MAX, true).unwrap();
     assert_eq!((read.first_offset, read.next_offset), (6, 9));
+}
+
+#[test]
+fn large_reads_behind_a_miss_of_the_page_cache_are_left_to_threads_that_may_wait() {
+    let mut bench = Bench::new();
+    bench.config.segment_bytes = 1 << 30;
+    let mut log = bench.create();
+    while log.size_bytes() < 400_000 {
+        append(&mut log, 1000);
+    }
+    let is_read = |log: &Log, max_bytes| {
+        let read = (log.reader()).try_read_cached(0, max_bytes, Offset::MAX, true);
+        read.is_ok()
+    };
+    assert!(is_read(&log, 200_000));
+    bench.disk.set_cold(true);
+    assert!(!is_read(&log, 200_000));
+    bench.disk.set_cold(false);
+    let read = [1000, 200_000, 1 << 20].map(|max_bytes| is_read(&log, max_bytes));
+    assert_eq!(read, [true, false, true], "small, behind, up to the end");
+    log.close_unused_files();
+    assert!(is_read(&log, 200_000));
 }
