@@ -41,7 +41,17 @@ impl Outbox {
         io: &mut IO,
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<()>> {
-        while !self.messages.is_empty() {
+        self.poll_write(io, usize::MAX, cx)
+    }
+
+    /// As [`Outbox::poll_flush`], and is ready after `bytes_max`.
+    pub(crate) fn poll_write<IO: AsyncWrite + Unpin>(
+        &mut self,
+        io: &mut IO,
+        mut bytes_max: usize,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<()>> {
+        while !self.messages.is_empty() && bytes_max > 0 {
             let mut slices = [IoSlice::new(&[]); SLICES_MAX];
             let mut count = 0;
             for message in &self.messages {
@@ -50,11 +60,16 @@ impl Outbox {
                     break;
                 }
             }
-            let written = ready!(Pin::new(&mut *io).poll_write_vectored(cx, &slices[..count]))?;
+            let io = Pin::new(&mut *io);
+            let written = ready!(match bytes_max < self.queued_bytes {
+                true => io.poll_write_vectored(cx, &front(&slices[..count], bytes_max)),
+                false => io.poll_write_vectored(cx, &slices[..count]),
+            })?;
             if written == 0 {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
             self.advance(written);
+            bytes_max -= written;
         }
         Poll::Ready(Ok(()))
     }
@@ -70,6 +85,16 @@ impl Outbox {
             self.messages.pop_front();
         }
     }
+}
+
+/// The first bytes of the slices.
+fn front<'a>(slices: &'a [IoSlice<'_>], mut bytes_max: usize) -> Vec<IoSlice<'a>> {
+    let part = |slice: &'a IoSlice<'_>| {
+        let len = slice.len().min(bytes_max);
+        bytes_max -= len;
+        IoSlice::new(&slice[..len])
+    };
+    slices.iter().map(part).collect()
 }
 
 #[cfg(test)]
@@ -103,5 +128,18 @@ mod tests {
         assert!(outbox.is_empty() && outbox.queued_bytes() == 0);
         drop(ours);
         assert_eq!(reading.await.expect("joined").expect("read"), "abcdefgh");
+    }
+
+    #[tokio::test]
+    async fn a_write_with_a_limit_ends_there_within_a_message() {
+        let (mut outbox, mut written) = (Outbox::default(), Vec::new());
+        for message in ["abc", "defg", "h"] {
+            outbox.push(Bytes::from_static(message.as_bytes()).into());
+        }
+        for (bytes_max, all) in [(0, ""), (5, "abcde"), (5, "abcdefgh")] {
+            let write = poll_fn(|cx| outbox.poll_write(&mut written, bytes_max, cx));
+            write.await.expect("written");
+            assert_eq!(written, all.as_bytes());
+        }
     }
 }

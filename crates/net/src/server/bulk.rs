@@ -14,48 +14,83 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-/// A connection that has read and written this much in one turn waits in the queue before its next one.
-const BULK_BYTES_MIN: usize = 128 * 1024;
-/// After this long it has its turn anyway. The queue moves once for each round of the other connections, and behind a
-/// thousand busy ones it would stand for seconds, with the heartbeats and acknowledgements of those that wait in it.
-const WAIT_MAX: Duration = Duration::from_millis(250);
+/// A connection waits in the queue before it writes this much, and after it has read and written this much in one turn.
+pub(super) const BULK_BYTES_MIN: usize = 128 * 1024;
+/// After this long for each connection in the queue, a new one has its turn anyway. The queue moves once for each round
+/// of the other connections, and behind a thousand busy ones it would stand for seconds. One time for all would let them
+/// go at the same moment.
+const WAIT_PER_CONNECTION: Duration = Duration::from_millis(4);
+/// While more connections wait, a turn writes [`BULK_BYTES_MIN`] at most.
+const FEW_MAX: usize = 8;
 
 /// The queue of one listener.
 #[derive(Debug, Default)]
-pub(super) struct BulkQueue(OnceLock<Arc<Semaphore>>);
+pub(super) struct BulkQueue {
+    permits: OnceLock<Arc<Semaphore>>,
+    /// Each connection that waits holds a reference.
+    waiting: Arc<()>,
+}
 
-/// Is held for one turn, and lets the next connection have its own when it is dropped.
-pub(super) type Permit = Option<OwnedSemaphorePermit>;
-
-/// A connection's place in the queue, from the end of a large turn on. It is taken when there is something to do again.
-#[derive(Default)]
-pub(super) struct Place(Option<Pin<Box<dyn Future<Output = Permit> + Send>>>);
-
-impl Place {
-    /// Waits until the connection may have its turn.
-    pub(super) fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Permit> {
-        let Some(waiting) = &mut self.0 else {
-            return Poll::Ready(None);
-        };
-        let permit = ready!(waiting.as_mut().poll(cx));
-        self.0 = None;
-        Poll::Ready(permit)
+impl BulkQueue {
+    fn waiting_count(&self) -> usize {
+        Arc::strong_count(&self.waiting) - 1
     }
 
-    /// A turn is over.
-    pub(super) fn on_turn(&mut self, moved_bytes: usize, queue: &BulkQueue) {
-        if moved_bytes < BULK_BYTES_MIN {
-            return;
-        }
+    /// Whether turns have to be short.
+    pub(super) fn is_crowded(&self) -> bool {
+        self.waiting_count() > FEW_MAX
+    }
+
+    fn wait(&self) -> Waiting {
         // With several threads, each has the next one ready.
         let permits = || Semaphore::new(2 * Handle::current().metrics().num_workers() - 1);
-        let permits = Arc::clone(queue.0.get_or_init(|| Arc::new(permits())));
-        self.0 = Some(Box::pin(async move {
-            let permit = timeout(WAIT_MAX, permits.acquire_owned()).await.ok()?.ok();
+        let permits = Arc::clone(self.permits.get_or_init(|| Arc::new(permits())));
+        let counted = Arc::clone(&self.waiting);
+        let patience = WAIT_PER_CONNECTION * self.waiting_count().try_into().unwrap_or(u32::MAX);
+        Box::pin(async move {
+            let _counted = counted;
+            let permit = timeout(patience, permits.acquire_owned()).await.ok()?.ok();
             // The runtime looks at its sockets first, and runs what is ready.
             yield_now().await;
             permit
-        }));
+        })
+    }
+}
+
+type Waiting = Pin<Box<dyn Future<Output = Option<OwnedSemaphorePermit>> + Send>>;
+
+/// Is held for one turn, and lets the next connection have its own when it is dropped.
+pub(super) struct Permit {
+    /// Whether the connection has waited in the queue.
+    pub(super) is_for_bulk: bool,
+    _held: Option<OwnedSemaphorePermit>,
+}
+
+/// Where a connection stands.
+#[derive(Default)]
+pub(super) enum Place {
+    #[default]
+    Outside,
+    /// It enters the queue when it has something to do again.
+    Due,
+    Waiting(Waiting),
+}
+
+impl Place {
+    /// Waits until the connection may have its turn.
+    pub(super) fn poll_turn(&mut self, queue: &BulkQueue, cx: &mut Context<'_>) -> Poll<Permit> {
+        if let Self::Due = self {
+            *self = Self::Waiting(queue.wait());
+        }
+        let (is_for_bulk, held) = match self {
+            Self::Waiting(waiting) => (true, ready!(waiting.as_mut().poll(cx))),
+            Self::Outside | Self::Due => (false, None),
+        };
+        *self = Self::Outside;
+        Poll::Ready(Permit {
+            is_for_bulk,
+            _held: held,
+        })
     }
 }
 
@@ -71,21 +106,20 @@ mod tests {
     async fn a_small_turn_waits_for_two_large_ones_at_most() {
         let (queue, turns) = (BulkQueue::default(), Mutex::new(String::new()));
         let shared = Arc::new((queue, turns));
-        let connection = |name: char, moved_bytes| {
+        let connection = |name: char, is_large: bool| {
             let shared = Arc::clone(&shared);
             tokio::spawn(async move {
-                let mut place = Place::default();
                 for _ in 0..10 {
-                    place.on_turn(moved_bytes, &shared.0);
-                    let permit = poll_fn(|cx| place.poll_turn(cx)).await;
+                    let mut place = if is_large { Place::Due } else { Place::Outside };
+                    let permit = poll_fn(|cx| place.poll_turn(&shared.0, cx)).await;
                     shared.1.lock().push(name);
                     drop(permit);
                     yield_now().await;
                 }
             })
         };
-        let large: Vec<_> = (0..50).map(|_| connection('L', BULK_BYTES_MIN)).collect();
-        connection('s', 100).await.expect("ended");
+        let large: Vec<_> = (0..50).map(|_| connection('L', true)).collect();
+        connection('s', false).await.expect("ended");
         assert!(!shared.1.lock().contains("LLL"), "{}", shared.1.lock());
         for task in large {
             task.await.expect("ended");
@@ -94,13 +128,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_queue_that_does_not_move_is_left() {
-        let (queue, mut place) = (BulkQueue::default(), Place::default());
-        place.on_turn(BULK_BYTES_MIN, &queue);
-        let held = poll_fn(|cx| place.poll_turn(cx)).await;
-        assert!(held.is_some());
-        place.on_turn(BULK_BYTES_MIN, &queue);
-        let turn = timeout(2 * WAIT_MAX, poll_fn(|cx| place.poll_turn(cx))).await;
-        assert!(turn.expect("has its turn").is_none());
+    async fn a_queue_that_does_not_move_is_left_by_one_connection_after_the_other() {
+        let queue = Arc::new(BulkQueue::default());
+        let _held = queue.wait().await.expect("the first one");
+        let begun = tokio::time::Instant::now();
+        let leaving = [(); 3].map(|()| {
+            let waiting = queue.wait();
+            tokio::spawn(async move { (waiting.await.is_some(), begun.elapsed()) })
+        });
+        for (place, left) in (1..).zip(leaving) {
+            assert_eq!(
+                left.await.expect("ended"),
+                (false, WAIT_PER_CONNECTION * place)
+            );
+        }
+        assert_eq!(queue.waiting_count(), 0);
     }
 }

@@ -22,7 +22,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::bulk::{self, BulkQueue};
+use super::bulk::{BULK_BYTES_MIN, BulkQueue, Place};
 use super::charges::{Charge, Charges};
 use super::counters::Counters;
 use super::gate::{self, Entry, Gate, Visitor};
@@ -196,17 +196,22 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     pub(super) async fn run(&mut self, stop: &CancellationToken) -> End {
         let mut stopped = std::pin::pin!(stop.cancelled());
         let mut timer = std::pin::pin!(sleep_until(self.deadline()));
-        let mut place = bulk::Place::default();
+        let mut place = Place::default();
         poll_fn(|cx| {
-            let _permit = ready!(place.poll_turn(cx));
+            let permit = ready!(place.poll_turn(&self.shared.bulk, cx));
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
             }
-            let mut turn = Turn::default();
+            let mut turn = Turn {
+                is_for_bulk: permit.is_for_bulk,
+                ..Turn::default()
+            };
             if let Poll::Ready(end) = self.poll_turns(&mut turn, cx) {
                 return Poll::Ready(end);
             }
-            place.on_turn(turn.moved_bytes, &self.shared.bulk);
+            if turn.is_cut_short || turn.moved_bytes >= BULK_BYTES_MIN {
+                place = Place::Due;
+            }
             self.poll_timer(timer.as_mut(), cx)
         })
         .await
@@ -246,6 +251,10 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             let was_paused = self.poll_pause(cx);
             match next {
                 Next::Preface => return Poll::Ready(End::Preface),
+                _ if turn.is_cut_short => {
+                    cx.waker().wake_by_ref();
+                    return Poll::Pending;
+                }
                 _ if self.is_done() => return Poll::Ready(End::Closed(self.reason())),
                 Next::Read if !self.may_read() => return Poll::Pending,
                 // What waited for the end of the pause has to be polled again.
@@ -494,13 +503,19 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         }
     }
 
-    /// Writes as much as the socket accepts.
+    /// Writes as much as the socket accepts. In a crowd, large responses go piece by piece, each after a wait in the queue.
     fn flush(&mut self, turn: &mut Turn, cx: &mut Context<'_>) -> io::Result<()> {
         if self.outbox.is_empty() {
             return Ok(());
         }
         let before = self.outbox.queued_bytes();
-        let polled = self.outbox.poll_flush(&mut self.io, cx);
+        let bytes_max = match before >= BULK_BYTES_MIN && self.shared.bulk.is_crowded() {
+            true if turn.is_for_bulk => BULK_BYTES_MIN,
+            true => 0,
+            false => usize::MAX,
+        };
+        let polled = self.outbox.poll_write(&mut self.io, bytes_max, cx);
+        turn.is_cut_short = polled.is_ready() && !self.outbox.is_empty();
         if self.outbox.queued_bytes() < before {
             turn.moved_bytes += before - self.outbox.queued_bytes();
             self.last_traffic = Instant::now();
@@ -628,6 +643,10 @@ struct Turn {
     frames_bytes: usize,
     /// Read and written.
     moved_bytes: usize,
+    /// Whether the connection has waited in the queue for large turns.
+    is_for_bulk: bool,
+    /// Whether the socket would take more of the responses.
+    is_cut_short: bool,
 }
 
 impl Turn {

@@ -65,3 +65,25 @@ async fn a_connection_does_not_rest_while_frames_wait_for_their_turn() {
     let answer = timeout(Duration::from_secs(30), peer.receive()).await;
     assert_eq!(answer.expect("not lost").expect("answered"), b"hello");
 }
+
+#[tokio::test]
+async fn large_responses_of_a_crowd_arrive_whole_and_in_order() {
+    let server = start(Limits::default());
+    let mut reading = tokio::task::JoinSet::new();
+    for number in 0..30 {
+        let mut peer = Peer::connect(&server).await;
+        reading.spawn(async move {
+            let large: Vec<u8> = (0..300_000).map(|i| b"xyz"[(i + number) % 3]).collect();
+            let frames = [&large[..], b"hello", &large[1..]];
+            for _ in 0..2 {
+                peer.send(&frames[..1]).await;
+                peer.send(&frames[1..]).await;
+                for frame in frames {
+                    assert!(peer.receive().await.expect("answered") == frame);
+                }
+            }
+        });
+    }
+    let read = timeout(Duration::from_mins(1), reading.join_all()).await;
+    assert_eq!(read.expect("no connection is forgotten").len(), 30);
+}
