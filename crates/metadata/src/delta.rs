@@ -86,6 +86,12 @@ impl Delta {
             .flat_map(|(id, topic)| topic.partitions.iter().map(|index| (*id, *index)))
     }
 
+    /// How many [`Delta::partitions`] there are.
+    #[must_use]
+    pub fn partition_count(&self) -> usize {
+        self.topics.values().map(|it| it.partitions.len()).sum()
+    }
+
     /// Adds a later delta, so that both can be acted on at once.
     pub fn merge(&mut self, later: Self) {
         for (id, topic) in later.topics {
@@ -197,8 +203,9 @@ impl Delta {
             DiffItem::Remove(id, topic) => self.on_topic(*id, &topic.name, Change::Removed),
             DiffItem::Update { old, new } => {
                 let (id, newer) = new;
+                let mut older = old.1.partitions();
                 for (index, partition) in newer.partitions() {
-                    if old.1.partition(index) != Some(partition) {
+                    if older.next() != Some((index, partition)) {
                         self.on_partition(*id, &newer.name, index);
                     }
                 }

@@ -26,6 +26,7 @@ pub mod found_logs;
 mod hash;
 mod image;
 mod index;
+mod partitions;
 mod record;
 pub mod replay;
 mod restore;

@@ -3,8 +3,9 @@
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
-use imbl::Vector;
 use types::{DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
+
+use crate::partitions::Partitions;
 
 /// A topic with its partitions. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,7 +13,7 @@ pub struct TopicImage {
     pub(crate) id: TopicId,
     pub(crate) name: Arc<str>,
     pub(crate) created_at_level: i32,
-    pub(crate) partitions: Vector<Arc<PartitionRegistration>>,
+    pub(crate) partitions: Partitions,
     /// See [`TopicImage::placement`]: the sum of [`placement_of`] over all partitions.
     pub(crate) placement: u64,
 }
@@ -28,7 +29,7 @@ impl TopicImage {
             id,
             name,
             created_at_level,
-            partitions: Vector::new(),
+            partitions: Partitions::default(),
             placement: 0,
         }
     }
@@ -67,7 +68,7 @@ impl TopicImage {
     /// Whether the two are known to be equal without a look at their partitions, as one is a clone of the other.
     #[must_use]
     pub fn is_clone_of(&self, other: &Self) -> bool {
-        self.id == other.id && self.partitions.ptr_eq(&other.partitions)
+        self.id == other.id && self.partitions.is_clone_of(&other.partitions)
     }
 
     /// The partition of that index; `None` for a negative one as well.
@@ -88,7 +89,7 @@ impl TopicImage {
     #[must_use]
     pub fn replication_factor(&self) -> usize {
         self.partitions
-            .front()
+            .get(0)
             .map_or(0, |partition| partition.replicas.len())
     }
 }

@@ -88,8 +88,7 @@ impl BrokerState {
         delta: &Delta,
         touched: &mut ChangedPartitions,
     ) {
-        let changed_count: usize = delta.topics.values().map(|it| it.partitions.len()).sum();
-        let epoch_write = match changed_count > FEW_PARTITIONS_MAX {
+        let epoch_write = match delta.partition_count() > FEW_PARTITIONS_MAX {
             true => EpochWrite::WithFirstRecords,
             false => EpochWrite::AtOnce,
         };

@@ -158,8 +158,7 @@ impl Applied {
                 Outcome::Applied
             }
         };
-        let changed_count = delta.topics.values().map(|it| it.partitions.len()).sum();
-        Ok((outcome, changed_count))
+        Ok((outcome, delta.partition_count()))
     }
 
     fn to_snapshot(&self) -> StoredSnapshot {

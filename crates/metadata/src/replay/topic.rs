@@ -51,7 +51,7 @@ impl Replay {
         topic.placement = topic.placement.wrapping_add(placement);
         let key = (topic_id, body.index);
         self.image.index.on_change(key, None, Some(&partition));
-        topic.partitions.push_back(Arc::new(partition));
+        topic.partitions.push(Arc::new(partition));
         let name = Arc::clone(&topic.name);
         self.image.partition_count += 1;
         self.delta.on_partition(topic_id, &name, body.index);
