@@ -141,8 +141,8 @@ impl Engine {
         }
     }
 
-    /// Begins a batch on the committed image, while `waiting_count` events wait to be read. `offset` is the one that
-    /// the next entry of the log will get. `None`: the log has an entry that is not applied yet, from another leader
+    /// Begins a batch on the committed image, when the next `waiting_count` events have all heartbeats that wait.
+    /// `offset` is the one that the next entry of the log will get. `None`: the log has an entry that is not applied yet, from another leader
     /// or from a proposal that was given up.
     ///
     /// # Errors
@@ -161,7 +161,7 @@ impl Engine {
         Batch::new(image, offset).map(Some)
     }
 
-    /// Ends a batch: fences silent brokers and adds the upkeep that is due. `has_read_all`: no event waits.
+    /// Ends a batch: fences silent brokers and adds the upkeep that is due. `has_read_all`: no heartbeat waits.
     pub fn close_batch(&mut self, batch: &mut Batch, has_read_all: bool, now: Duration) -> Needs {
         // Waiting events may contain heartbeats, so only the time up to which they were read counts.
         let heard_up_to = match has_read_all {

@@ -3,7 +3,6 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use tokio::sync::mpsc;
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
@@ -11,7 +10,7 @@ use types::Clock;
 
 use super::engine::{Engine, EngineConfig};
 use super::event::Refusal;
-use super::mailbox::{Mailbox, Message};
+use super::mailbox::{Inbox, Mailbox};
 use crate::measured::Measured;
 use crate::quorum::{LeadershipWatch, Quorum};
 use crate::session::SelfCheck;
@@ -31,7 +30,7 @@ pub(crate) struct ActiveTask {
     pub(super) clock: Arc<dyn Clock>,
     pub(super) engine: Engine,
     pub(crate) measured: Arc<Measured>,
-    pub(super) mailbox: mpsc::Receiver<Message>,
+    pub(super) mailbox: Inbox,
     /// Takes the results of the task's own checks.
     pub(super) own_mailbox: Mailbox,
     pub(super) leadership: LeadershipWatch,
@@ -47,7 +46,7 @@ impl ActiveTask {
         quorum: Arc<Quorum>,
         config: ActiveConfig,
         clock: Arc<dyn Clock>,
-        (own_mailbox, mailbox): (Mailbox, mpsc::Receiver<Message>),
+        (own_mailbox, mailbox): (Mailbox, Inbox),
         stop: CancellationToken,
         failure: watch::Sender<Option<String>>,
     ) -> Self {
@@ -82,7 +81,7 @@ impl ActiveTask {
                 }
             }
         }
-        self.refuse_all();
+        self.mailbox.close();
         self.checks.close();
         self.checks.wait().await;
     }
@@ -126,14 +125,6 @@ impl ActiveTask {
                     None => return,
                 },
             }
-        }
-    }
-
-    /// Refuses all waiting requests.
-    fn refuse_all(&mut self) {
-        self.mailbox.close();
-        while let Ok(message) = self.mailbox.try_recv() {
-            message.refuse(Refusal::NotActive);
         }
     }
 }

@@ -180,7 +180,7 @@ impl ActiveTask {
         let offset = self.quorum.next_offset();
         let image = self.quorum.published().image();
         let now = self.clock.monotonic();
-        let waiting_count = self.mailbox.len() + usize::from(first.is_some());
+        let waiting_count = self.mailbox.session_count() + usize::from(first.is_some());
         let opened = self.engine.open_batch(&image, offset, waiting_count, now);
         let Some(mut batch) = opened.map_err(|e| End::Fatal(e.to_string()))? else {
             if let Some(message) = first {
@@ -191,8 +191,8 @@ impl ActiveTask {
         self.engine.on_stall(self.self_check.take_stall(), now);
         batch.set_time(self.clock.wall_ms());
         let long_work = LongWork::on(&image);
-        let (needs, has_read_all) = long_work.run(|| self.fill(&mut batch, first, now));
-        if !has_read_all {
+        let needs = long_work.run(|| self.fill(&mut batch, first, now));
+        if !self.mailbox.is_empty() {
             tokio::task::yield_now().await;
         }
         let done = self.provide(term, offset, needs).await;
@@ -208,25 +208,19 @@ impl ActiveTask {
         done
     }
 
-    /// Decides messages while the batch has room, and closes it. Also returns whether no message waits.
-    fn fill(
-        &mut self,
-        batch: &mut Batch,
-        first: Option<Message>,
-        begun: Duration,
-    ) -> (Needs, bool) {
+    /// Decides messages while the batch has room, and closes it.
+    fn fill(&mut self, batch: &mut Batch, first: Option<Message>, begun: Duration) -> Needs {
         let mut next = first;
         while let Some(message) = next {
             self.decide(batch, message);
             let took = self.clock.monotonic().saturating_sub(begun);
             next = match batch.has_room() && took < DECIDING_MAX {
-                true => self.mailbox.try_recv().ok(),
+                true => self.mailbox.try_recv(),
                 false => None,
             };
         }
-        let (has_read_all, now) = (self.mailbox.is_empty(), self.clock.monotonic());
-        let needs = self.engine.close_batch(batch, has_read_all, now);
-        (needs, has_read_all)
+        let (now, has_heard_all) = (self.clock.monotonic(), self.mailbox.session_count() == 0);
+        self.engine.close_batch(batch, has_heard_all, now)
     }
 
     fn decide(&mut self, batch: &mut Batch, message: Message) {
