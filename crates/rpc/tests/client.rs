@@ -275,6 +275,25 @@ async fn incomplete_and_old_snapshots_are_ignored() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_large_snapshot_comes_in_its_place_also_if_the_wait_for_it_is_cancelled() {
+    let id = "x".repeat(2 << 20);
+    let large = batch::encode(vec![v1::ClusterId { id }.into()]);
+    let script = Script::default();
+    let events = vec![entries(0, 1, 9), chunk(6, large, true), entries(7, 1, 9)];
+    script.tails.lock().push_back(events);
+    let mut tail = client(&[(1, play(&script))]).tail(0, NodeId(1));
+    let mut offsets = Vec::new();
+    while offsets.len() < 3 {
+        tokio::select! {
+            biased;
+            next = read(&mut tail, 1) => offsets.extend(next),
+            () = tokio::task::yield_now(), if !offsets.is_empty() => {}
+        }
+    }
+    assert_eq!(offsets, [0, -6, 7]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn records_that_cannot_be_read_stop_the_reader() {
     let script = Script::default();
     let damaged = Event::Entries(Entries {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use metadata::MetadataRecord;
+use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout};
 use tonic::{Status, Streaming};
 use types::{NodeId, Offset};
@@ -17,6 +18,9 @@ use super::attempts::Attempts;
 use super::pool::{Lane, Peer, Pool};
 use crate::proto::control::v1::{self as wire, tail_response::Event};
 use crate::{Error, batch};
+
+/// A larger snapshot is decoded on another thread. 1 MiB takes 5 ms, and a million partitions have 90 MB.
+const DECODED_HERE_BYTES_MAX: usize = 1 << 20;
 
 /// An event of the metadata stream.
 #[derive(Debug, Clone, PartialEq)]
@@ -49,6 +53,8 @@ pub struct MetadataTail {
     ready: VecDeque<TailEvent>,
     stream: Option<OpenStream>,
     snapshot: PartialSnapshot,
+    /// The snapshot that is the next event.
+    decoding: Option<JoinHandle<Result<TailEvent, Error>>>,
 }
 
 /// A stream, and the controller that serves it.
@@ -75,6 +81,7 @@ impl MetadataTail {
             ready: VecDeque::new(),
             stream: None,
             snapshot: PartialSnapshot::default(),
+            decoding: None,
         }
     }
 
@@ -98,6 +105,11 @@ impl MetadataTail {
         loop {
             if let Some(event) = self.ready.pop_front() {
                 return Ok(event);
+            }
+            if let Some(decoding) = &mut self.decoding {
+                let decoded = decoding.await;
+                self.decoding = None;
+                return decoded.map_err(|error| Error::Malformed(error.to_string()))?;
             }
             let received = self.receive(&attempts).await;
             match received {
@@ -204,12 +216,14 @@ impl MetadataTail {
             self.restart();
             return Ok(());
         }
-        let records = decode(whole.bytes.freeze(), whole.offset)?;
-        self.next_offset = whole.offset + 1;
-        self.ready.push_back(TailEvent::Snapshot {
-            offset: whole.offset,
-            records,
-        });
+        let (offset, bytes) = (whole.offset, whole.bytes.freeze());
+        let decoded =
+            move || decode(bytes, offset).map(|records| TailEvent::Snapshot { offset, records });
+        match size <= DECODED_HERE_BYTES_MAX {
+            true => self.ready.push_back(decoded()?),
+            false => self.decoding = Some(spawn_blocking(decoded)),
+        }
+        self.next_offset = offset + 1;
         Ok(())
     }
 
