@@ -17,7 +17,7 @@ use std::time::Duration;
 use metadata::MetadataImage;
 use net::server::ConnectionContext;
 use parking_lot::Mutex;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use types::{Clock, NodeId};
 
 use crate::images::Images;
@@ -115,7 +115,7 @@ impl RecentlyLost {
     }
 
     /// Waits until the controller has named other leaders for those that have just gone, or does not do so in time. `leaders`
-    /// takes them from an image.
+    /// takes them from an image. The delay counts from `asked_at`, so that the requests of one connection wait together.
     ///
     /// # Cancel safety
     /// Cancel-safe.
@@ -123,11 +123,12 @@ impl RecentlyLost {
         &self,
         images: &Images,
         clock: &dyn Clock,
+        asked_at: Instant,
         leaders: impl Fn(&MetadataImage) -> Vec<NodeId>,
     ) {
         let mut offsets = images.offsets();
         // Whatever comes of it, the loop looks anew.
-        let _news = timeout(NEWS_DELAY, offsets.changed()).await;
+        let _news = timeout_at(asked_at + NEWS_DELAY, offsets.changed()).await;
         while self.has_suspects() {
             let now = clock.monotonic();
             let Some(until) = self.doubtful_until(&leaders(&images.newest()), now) else {
@@ -194,5 +195,16 @@ mod tests {
         recently_lost.on_image(&without(B), Duration::ZERO);
         assert!(recently_lost.lingers(B, Duration::ZERO));
         assert!(!recently_lost.lingers(B, LINGERS_FOR));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn questions_that_have_come_together_wait_for_news_together() {
+        let (lost, images) = (RecentlyLost::default(), Images::default());
+        let (clock, asked_at) = (types::ManualClock::default(), Instant::now());
+        for _ in 0..50 {
+            let waiting = lost.wait_for_leaders(&images, &clock, asked_at, |_| vec![B]);
+            waiting.await;
+        }
+        assert_eq!(asked_at.elapsed(), NEWS_DELAY);
     }
 }

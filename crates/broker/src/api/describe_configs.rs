@@ -159,6 +159,7 @@ impl Describer<'_> {
             return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
         };
         let factor = i32::try_from(topic.replication_factor()).unwrap_or(i32::MAX);
+        // Picked before they are worked out: `kcli cluster health` asks for one key of every topic.
         Ok(self.with_layers(ResourceKind::Topic, name, |layers| {
             describe::some_of_topic(layers, factor, |key| is_wanted(resource, key))
         }))

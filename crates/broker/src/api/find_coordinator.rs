@@ -18,6 +18,7 @@ use protocol::messages::find_coordinator::{
     Coordinator, FindCoordinatorRequest, FindCoordinatorResponse,
 };
 use security::acl::{Operation, ResourceKind};
+use tokio::time::Instant;
 use types::{ErrorCode, NodeId};
 
 use super::transaction::are_served;
@@ -48,11 +49,12 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
         return ctx.respond(&asked.answer(ctx.state));
     }
     let state = Arc::clone(ctx.state);
+    let asked_at = Instant::now();
     ctx.respond_later(async move {
         let leaders = |image: &MetadataImage| asked.leaders(image);
         state
             .recently_lost
-            .wait_for_leaders(&state.images, &*state.clock, leaders)
+            .wait_for_leaders(&state.images, &*state.clock, asked_at, leaders)
             .await;
         asked.answer(&state)
     })

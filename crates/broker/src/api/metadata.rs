@@ -17,6 +17,7 @@ use protocol::messages::metadata::{
 };
 use protocol::{EncodeError, Str};
 use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use tokio::time::Instant;
 use tracing::error;
 use types::{ErrorCode, NodeId, TopicId, Uuid};
 
@@ -53,12 +54,12 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
         let answer = asked.answer(state, &responder);
         return answer.map_or(Reply::Close("response cannot be encoded"), Reply::Now);
     }
-    let state = Arc::clone(state);
+    let (state, asked_at) = (Arc::clone(state), Instant::now());
     Reply::Later(Box::pin(async move {
         if waits {
             let leaders = |image: &MetadataImage| asked.leaders(image);
             let lost = &state.recently_lost;
-            lost.wait_for_leaders(&state.images, &*state.clock, leaders)
+            lost.wait_for_leaders(&state.images, &*state.clock, asked_at, leaders)
                 .await;
         }
         if is_small {

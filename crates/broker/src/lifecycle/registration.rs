@@ -1,6 +1,7 @@
 //! How the broker introduces itself to the controllers.
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use metadata::v1;
 use metadata::{Listener, SecurityProtocol, SupportedLevels};
 use rpc::client::{ControllerClient, Registered, Registration};
 use storage::{LogDirs, Restart};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 use types::{BrokerEpoch, ErrorCode};
 
@@ -19,6 +20,8 @@ use crate::random_id::random_uuid;
 
 /// Before a controller that still has a session of this broker's is asked again.
 const TAKEN_PAUSE: Duration = Duration::from_millis(500);
+/// How often the log says that the broker still waits.
+const TELL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The registration of this start of the process.
 pub(crate) fn registration(
@@ -72,7 +75,15 @@ pub(crate) async fn register(
     let deadline = Instant::now() + deadline;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        let answer = controllers.register(registration, left).await;
+        let mut asking = pin!(controllers.register(registration, left));
+        let answer = loop {
+            match timeout(TELL_INTERVAL, &mut asking).await {
+                Ok(answer) => break answer,
+                Err(_) => info!(
+                    "waiting for an active controller; it takes a majority of them that reach each other"
+                ),
+            }
+        };
         let is_taken =
             |error: &rpc::Error| error.code() == Some(ErrorCode::DuplicateBrokerRegistration);
         if !answer.as_ref().is_err_and(is_taken) || Instant::now() + TAKEN_PAUSE >= deadline {
