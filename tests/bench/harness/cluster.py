@@ -105,16 +105,17 @@ class Cluster:
         for node in self.nodes:
             self.await_port(node)
 
-    def start_node(self, node):
+    def start_node(self, node, through=()):
         with open(node.folder / "server.log", "ab") as log:
             node.process = subprocess.Popen(
-                self.target.command(node, self.configuration(node)),
+                [*through, *self.target.command(node, self.configuration(node))],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 cwd=node.folder,
                 env=self.target.environment(),
-                start_new_session=True,
+                # No session of its own: Linux would share the processors among sessions first, whatever their priorities.
+                process_group=0,
             )
 
     def await_port(self, node):
@@ -123,8 +124,16 @@ class Cluster:
             with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", node.port), 1):
                 return
             time.sleep(0.02)
+        raise self.failure(node, "did not start")
+
+    def check_running(self):
+        for node in self.nodes:
+            if node.process.poll() is not None:
+                raise self.failure(node, "has ended")
+
+    def failure(self, node, what):
         tail = (node.folder / "server.log").read_text(errors="replace")[-3000:]
-        raise RuntimeError(f"node {node.number} of {self.target.name} did not start:\n{tail}")
+        return RuntimeError(f"node {node.number} of {self.target.name} {what}:\n{tail}")
 
     def stop(self, wipe=True):
         running = [node for node in self.nodes if node.process and node.process.poll() is None]

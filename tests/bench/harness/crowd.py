@@ -16,6 +16,7 @@ CROWDS = {
     "100 readers have paused": {"paused": 100},
     "400 consumers read from the disk": {"readers": 400},
     "all three": {"producers": 20, "paused": 100, "readers": 400},
+    "alone again": {},
 }
 # 1 GB in batches of 64 KiB.
 COLD_PARTITIONS, COLD_BATCHES, RECORDS_PER_BATCH = 50, 300, 60
@@ -36,8 +37,12 @@ def run(tools, target, say):
         one.load("create", topic="cold", partitions=COLD_PARTITIONS, on=leader.number, replicas=1)
         one.load("produce", topic="cold", secs=600, warmup=0, requests=COLD_PARTITIONS * COLD_BATCHES)
         os.sync()
+        # Like the crowd, it stands for another machine.
+        for thread in os.listdir(f"/proc/{frozen.process.pid}/task"):
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
         files = list(leader.folder.glob("data/cold-*/*.log"))
-        say(f"{'':42}{'ack p99':>10}{'e2e p99':>10}{'memory':>10}   the crowd")
+        say(f"{'':42}{'ack p50':>10}{'ack p99':>10}{'e2e p99':>10}{'memory':>10}   the crowd")
         for name, crowd in CROWDS.items():
             with contextlib.ExitStack() as stack:
                 if crowd.get("producers"):
@@ -45,7 +50,8 @@ def run(tools, target, say):
                 if crowd:
                     stack.enter_context(repeated(lambda wait: forget(files, wait)))
                 healthy, others = beside(one, leader, {**NO_CROWD, **crowd})
-            say(f"{name:42}{healthy['ack_p99_ms']:7.1f} ms{healthy['e2e_p99_ms']:7.1f} ms{healthy['leader_mb']:7.0f} MB"
+            times = "".join(f"{healthy[it]:7.1f} ms" for it in ("ack_p50_ms", "ack_p99_ms", "e2e_p99_ms"))
+            say(f"{name:42}{times}{healthy['leader_mb']:7.0f} MB"
                 f"   writes {others['written_mb_s']:.0f} MB/s, reads {others['read_mb_s']:.0f} MB/s")
 
 

@@ -27,11 +27,13 @@ CONTROLLER = """\
 process.roles=controller
 listeners=CONTROLLER://127.0.0.1:{control_port}
 """
-# The members of the groups join, and send no heartbeat.
+# The members of the groups join, and send no heartbeat. Five programs replay each event on the same processors, so a
+# registration may wait longer than the usual minute.
 BROKER = """\
 process.roles=broker
 listeners=PLAINTEXT://127.0.0.1:{port}
 auto.create.topics.enable=false
+initial.broker.registration.timeout.ms=600000
 group.consumer.session.timeout.ms=900000
 group.consumer.max.session.timeout.ms=900000
 """
@@ -65,6 +67,7 @@ class StandIns:
     def __init__(self, tools, cluster):
         addresses = ",".join(f"127.0.0.1:{node.control_port}" for node in cluster.controllers)
         command = [tools.load, "stand-ins", "--controllers", addresses, "--count", str(STAND_INS)]
+        self.cluster = cluster
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
 
     def until(self, holds):
@@ -73,6 +76,7 @@ class StandIns:
             state = json.loads(line)
             if holds(state):
                 return state
+            self.cluster.check_running()
             if time.monotonic() > deadline:
                 raise RuntimeError(f"the cluster stays at {state}")
         raise RuntimeError("the stand-ins have ended")

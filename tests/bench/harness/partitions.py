@@ -1,4 +1,4 @@
-"""Three brokers with very many partitions that all hold records: idle, stopped, killed, and deleting."""
+"""Three brokers with very many partitions that all hold records: killed, idle, stopped, deleting, and full."""
 
 import os
 import time
@@ -9,6 +9,9 @@ from .session import session
 TOPICS = 10
 # Longer than the minute between two checkpoints.
 IDLE_S = 62
+# A minute until the broker looks for logs at rest, and the time to list their folders.
+REST_S = 90
+FULL_DISK_MB = 32
 # Each look at a wide topic costs the broker that is being timed.
 PATIENT = {"timeout": 900, "patience": 800, "pause": 0.25}
 
@@ -16,7 +19,8 @@ PATIENT = {"timeout": 900, "patience": 800, "pause": 0.25}
 def run(tools, target, say, count):
     width = count // TOPICS
     topics = [f"wide-{number}" for number in range(TOPICS)]
-    with session(tools, target, properties="auto.leader.rebalance.enable=false\n") as one:
+    # The quorum's files are not on the disk that is replaced in the end.
+    with session(tools, target, properties="auto.leader.rebalance.enable=false\nmetadata.log.dir=quorum\n") as one:
         cluster = one.cluster
 
         def back_in_sync(node):
@@ -42,12 +46,13 @@ def run(tools, target, say, count):
             one.load("create", topic=topic, partitions=width, **PATIENT)
             one.load("each", topic=topic, timeout=900)
             say(f"{(number + 1) * width:,} partitions hold a record")
-        os.sync()
-        time.sleep(5)
-        say(f"idle: {lives.idle_cpu_pct(one, IDLE_S) / 3:.1f} % of a core for each node, {max(cluster.rss_mb()):.0f} MB")
-
         controller = one.load("who", topic=topics[0])["controller"]
         first, second = (node for node in cluster.nodes if node.number != controller)
+        cluster.kill(second)
+        say(f"killed right after that, back in sync: {back_in_sync(second):.1f} s")
+        time.sleep(REST_S)
+        say(f"idle: {lives.idle_cpu_pct(one, IDLE_S) / 3:.1f} % of a core for each node, {max(cluster.rss_mb()):.0f} MB")
+
         began = time.monotonic()
         first.process.terminate()
         first.process.wait()
@@ -61,6 +66,27 @@ def run(tools, target, say, count):
         deleted = topics.pop()
         gap_ms = failover_ms(first, lambda: one.load("delete", topic=deleted))
         say(f"failover right after {width:,} partitions were deleted: {gap_ms:.0f} ms")
-        lines = max(len((node.folder / "server.log").read_text().splitlines()) for node in cluster.nodes)
-        say(f"longest log of a node: {lines:,} lines")
+        say(f"with a full disk: {lines_with_full_disk(cluster, first)} lines in a minute, in the logs of all nodes")
         cluster.kill_all()
+        say("removing the files")
+
+
+def lines_with_full_disk(cluster, node):
+    """Starts the node with an empty disk, of which it alone knows, and which is full after some thousand partitions."""
+    mount = f'mount -t tmpfs -o size={FULL_DISK_MB}m tmpfs data && exec "$@"'
+    cluster.start_node(node, through=["unshare", "--map-root-user", "--mount", "sh", "-c", mount, "sh"])
+
+    def log(one):
+        return (one.folder / "server.log").read_text()
+
+    deadline = time.monotonic() + IDLE_S
+    while "no room left on the disk" not in log(node):
+        if time.monotonic() > deadline:
+            raise cluster.failure(node, "has not filled its disk")
+        time.sleep(1)
+    # It is fenced meanwhile.
+    time.sleep(10)
+    before = sum(log(one).count("\n") for one in cluster.nodes)
+    time.sleep(60)
+    cluster.check_running()
+    return sum(log(one).count("\n") for one in cluster.nodes) - before

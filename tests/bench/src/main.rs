@@ -37,6 +37,10 @@ use anyhow::{Result, bail};
 
 use args::Args;
 
+/// The brokers' allocator: the stand-ins keep an image as they do, which costs half as much again with the system's.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     match run() {
         Ok(()) => ExitCode::SUCCESS,

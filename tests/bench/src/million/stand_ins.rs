@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use metadata::feature::FEATURES;
-use metadata::{Listener, MetadataImage, SecurityProtocol, SupportedLevels, replay, v1};
+use metadata::{
+    BrokerRegistration, Listener, MetadataImage, SecurityProtocol, SupportedLevels, replay, v1,
+};
 use parking_lot::Mutex;
 use rpc::ControllerClient;
 use rpc::alter_partitions::{IsrMember, PartitionUpdate, UPDATES_MAX};
@@ -54,11 +56,13 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         entry_bytes_max: AtomicUsize::new(0),
     });
     let count: u8 = args.number("count", 99)?;
-    // Apart from the heartbeats, which must not wait for a replay.
+    // Apart from the heartbeats, which must not wait for work on the image.
     let own = Arc::clone(&shared);
     std::thread::spawn(move || runtime()?.block_on(follow(&own)));
     let own = Arc::clone(&shared);
     std::thread::spawn(move || tell(&own));
+    let own = Arc::clone(&shared);
+    std::thread::spawn(move || runtime()?.block_on(keep_isrs(&own)));
     runtime()?.block_on(async {
         let mut tasks = JoinSet::new();
         for number in FIRST_ID..FIRST_ID + count {
@@ -84,6 +88,11 @@ impl Shared {
         ControllerClient::new(endpoints.collect(), ClientConfig::default())
     }
 
+    /// Whether the broker is a stand-in of this process.
+    fn plays(&self, broker: &BrokerRegistration) -> bool {
+        broker.listeners.iter().any(|it| it.port == self.port)
+    }
+
     fn image(&self) -> MetadataImage {
         self.image.lock().clone()
     }
@@ -98,7 +107,8 @@ async fn follow(shared: &Shared) -> Result<()> {
             TailEvent::HighWatermark(_) => continue,
         };
         let (image, _) = replay(&base, offset, &records)?;
-        *shared.image.lock() = image;
+        // Freeing the former one takes long, and must not hold the lock.
+        let _former = std::mem::replace(&mut *shared.image.lock(), image);
     }
 }
 
@@ -110,14 +120,15 @@ fn tell(shared: &Shared) -> Result<()> {
         let partitions = image.topics().flat_map(|topic| topic.partitions());
         // The real broker cannot bring stand-ins into an ISR: they take no records.
         let led = partitions.filter(|(_, it)| it.leader >= Some(NodeId(FIRST_ID.into())));
+        let mut lacking = led.filter(|(_, it)| it.isr.len() < it.replicas.len());
         report::result(&json!({
             "secs": clock.monotonic().as_secs_f64(),
             "controller_epoch": image.controller().map(|it| it.epoch),
             "live": image.brokers().filter(|it| it.is_live()).count(),
-            "own": image.brokers().filter(|it| it.listeners.iter().any(|it| it.port == shared.port)).count(),
+            "own": image.brokers().filter(|it| shared.plays(it)).count(),
             "partitions": image.partition_count(),
-            "offline": image.offline_partitions().count(),
-            "under_replicated": led.filter(|(_, it)| it.isr.len() < it.replicas.len()).count(),
+            "offline": image.offline_partitions().next().is_some(),
+            "under_replicated": lacking.next().is_some(),
             "received_bytes": shared.received_bytes.load(Ordering::Relaxed),
             "entry_bytes_max": shared.entry_bytes_max.load(Ordering::Relaxed),
         }))?;
@@ -147,7 +158,7 @@ fn registration(shared: &Shared, number: u8) -> Registration {
     }
 }
 
-/// Registers, sends heartbeats, and keeps the ISRs of its partitions whole.
+/// Registers and sends heartbeats.
 async fn live(shared: Arc<Shared>, number: u8) -> Result<()> {
     let (client, registration) = (shared.client(), registration(&shared, number));
     let epoch = loop {
@@ -158,36 +169,27 @@ async fn live(shared: Arc<Shared>, number: u8) -> Result<()> {
             Err(error) => bail!("broker {number} cannot register: {error}"),
         }
     };
-    let id = registration.broker_id;
-    let mut session = client.session(id, epoch);
-    let beating = async {
-        loop {
-            let state = HeartbeatState {
-                metadata_offset: shared.image.lock().offset(),
-                want_fence: false,
-                want_shutdown: false,
-                offline_log_dirs: Vec::new(),
-                image_hash: None,
-            };
-            let pause = match session.heartbeat(&state, PATIENCE).await?.fenced {
-                true => IMPATIENT_INTERVAL,
-                false => HEARTBEAT_INTERVAL,
-            };
-            sleep(pause).await;
-        }
-    };
-    tokio::select! {
-        ended = beating => ended,
-        ended = keep_isrs(&shared, &client, (id, epoch)) => ended,
+    let mut session = client.session(registration.broker_id, epoch);
+    loop {
+        let state = HeartbeatState {
+            metadata_offset: shared.image.lock().offset(),
+            want_fence: false,
+            want_shutdown: false,
+            offline_log_dirs: Vec::new(),
+            image_hash: None,
+        };
+        let pause = match session.heartbeat(&state, PATIENCE).await?.fenced {
+            true => IMPATIENT_INTERVAL,
+            false => HEARTBEAT_INTERVAL,
+        };
+        sleep(pause).await;
     }
 }
 
-async fn keep_isrs(
-    shared: &Shared,
-    client: &ControllerClient,
-    (id, epoch): (NodeId, BrokerEpoch),
-) -> Result<()> {
-    let mut looked_at = -1;
+/// All stand-ins ask at the same moment for the ISRs of their partitions to be whole. What is refused shows in a later
+/// image, and is asked for again.
+async fn keep_isrs(shared: &Shared) -> Result<()> {
+    let (client, mut looked_at) = (shared.client(), -1);
     loop {
         sleep(Duration::from_secs(5)).await;
         let image = shared.image();
@@ -196,10 +198,18 @@ async fn keep_isrs(
             continue;
         }
         looked_at = image.offset();
-        for updates in whole_isrs(&image, id).chunks(UPDATES_MAX) {
-            // What is refused shows in the next image, too.
-            drop(client.alter_partitions(id, epoch, updates, PATIENCE).await);
+        let mut asking = JoinSet::new();
+        for broker in image.brokers().filter(|it| shared.plays(it)) {
+            let (id, epoch, client) = (broker.id, broker.epoch, client.clone());
+            let updates = whole_isrs(&image, id);
+            asking.spawn(async move {
+                for updates in updates.chunks(UPDATES_MAX) {
+                    drop(client.alter_partitions(id, epoch, updates, PATIENCE).await);
+                }
+            });
         }
+        drop(image);
+        asking.join_all().await;
     }
 }
 
