@@ -50,8 +50,8 @@ pub(super) type Decide<'a> = &'a (dyn Fn(&TopicPartition, Option<TopicId>) -> Lo
 type Rules<'a> = (Decide<'a>, &'a DuplicateLogs);
 
 impl LogDirs {
-    /// Opens every log found, several at a time (`num.recovery.threads.per.data.dir`). `decide` returns the settings of
-    /// each. Blocks until all are open.
+    /// Opens every log found, several at a time: `num.recovery.threads.per.data.dir`, or more of those with a summary.
+    /// `decide` returns the settings of each. Blocks until all are open.
     ///
     /// Calls [`LogDirs::on_registered`], if that was not done before. Afterwards each directory whose logs were all
     /// opened has the id of the machine's current boot. A start that finds the same id knows that only the process has

@@ -23,8 +23,11 @@ use crate::{Error, Shutdown};
 /// The file is written when it saves the opening of this many logs, a tenth of a second, and of 1 % of all.
 pub(super) const LOGS_MIN: usize = 300;
 const SHARE: usize = 100;
-/// No file of a log may be younger. Times of files are as coarse as 2 s, and the next write must change one.
+/// While logs can be written, no file of one may be younger. Times of files are as coarse as 2 s, and the next write must change one.
 pub(super) const QUIET_MS: TimestampMs = 5000;
+/// All summaries are in memory during a start, so each may have its share of this. Among 100,000 logs, one with more than
+/// 5 to 25 producers gets none.
+const ALL_BYTES_MAX: usize = 128 << 20;
 /// Folders that one round of housekeeping lists: the next flush waits for that, up to half a second.
 const FOLDERS_PER_ROUND: usize = 5000;
 
@@ -62,13 +65,14 @@ impl LogDirs {
         if let Some(all) = all.filter(|_| work.due.is_empty()) {
             work.due = at_rest(all, quiet_since_ms);
         }
+        let is_time = all.is_some() || !work.due.is_empty();
         let later_count = work.due.len().saturating_sub(FOLDERS_PER_ROUND);
         for (tp, log) in work.due.drain(later_count..) {
             dir.watch.note_progress();
             work.made
                 .extend(self.summarize(dir, tp, &log, quiet_since_ms));
         }
-        match work.due.is_empty() {
+        match is_time && work.due.is_empty() {
             true => self.store_summaries(dir, work.made),
             false => *dir.summarizing.lock() = work,
         }
@@ -96,16 +100,17 @@ impl LogDirs {
         if files.iter().any(|file| file.modified_ms > quiet_since_ms) {
             return None;
         }
-        Some((tp, log.lock().summarize(&files)?.into()))
+        let summary = log.lock().summarize(&files)?;
+        (summary.len() * dir.log_count() <= ALL_BYTES_MAX).then(|| (tp, summary.into()))
     }
 
-    /// Adds them to those in the file, and drops those of deleted logs.
+    /// Adds them to those in the file, and drops those of deleted logs. After an error they wait for the next time.
     fn store_summaries(&self, dir: &Dir, made: Summaries) {
         if made.is_empty() {
             return;
         }
         let mut all = self.read_summaries(dir);
-        all.extend(made);
+        all.extend(made.clone());
         all.retain(|tp, _| self.directory_of(tp) == Some(dir.directory_id()));
         let (disk, path) = (&self.deps.disk, dir.path().join(NAME));
         let bytes = summaries::format(&all);
@@ -113,6 +118,7 @@ impl LogDirs {
         let has_room = dir.state().take_room(&**disk, bytes.len() as u64);
         if let Err(error) = has_room.and_then(replace) {
             tracing::warn!(%error, "summaries of logs are not written, so the next start takes longer");
+            dir.summarizing.lock().made = made;
         }
     }
 }

@@ -17,10 +17,7 @@ use crate::disk::DirEntry;
 use crate::epochs::Epochs;
 use crate::producers::{Producers, snapshot};
 use crate::segment::IndexBuilder;
-use crate::segment::index::{Entry, OffsetEntry, TimeEntry};
-
-/// A log with more than about 100 producers is read from its files: all summaries are in memory during a start.
-const BYTES_MAX: usize = 16 << 10;
+use crate::segment::index::{End, Entry, OffsetEntry, TimeEntry};
 
 /// A log's state, and the folder that it has been found to fit.
 #[derive(Debug)]
@@ -30,7 +27,7 @@ pub(crate) struct Summary {
     log_start_offset: Offset,
     log_end_offset: Offset,
     /// Of the active segment's indexes.
-    last_entries: (Option<OffsetEntry>, Option<TimeEntry>),
+    index_ends: (End<OffsetEntry>, End<TimeEntry>),
     bytes_since_entry: u64,
     max_timestamp: Option<TimeEntry>,
     epochs_file: EpochsFile,
@@ -53,7 +50,7 @@ impl Summary {
             topic_id,
             log_start_offset,
             log_end_offset,
-            last_entries: (take_entry(bytes)?, take_entry(bytes)?),
+            index_ends: (take_end(bytes)?, take_end(bytes)?),
             bytes_since_entry: bytes.try_get_u64().ok()?,
             max_timestamp: take_entry(bytes)?,
             epochs_file: match bytes.try_get_u8().ok()? {
@@ -65,7 +62,7 @@ impl Summary {
         })
     }
 
-    /// Whether the directory's checkpoints agree. Records can be deleted without a change in the folder.
+    /// Whether the directory's checkpoints agree. They are written at other times, and may be older or newer.
     pub(crate) fn fits(&self, options: &OpenOptions) -> bool {
         let first = self.listing.segments.keys().next().copied().unwrap_or(0);
         options.log_start_offset.max(first) == self.log_start_offset
@@ -107,8 +104,8 @@ impl Log {
         out.put_i64(self.log_start_offset);
         out.put_i64(self.log_end_offset);
         let indexes = self.active_segment().indexes.read();
-        put_entry(&mut out, indexes.offsets.last_in_memory()?);
-        put_entry(&mut out, indexes.times.last_in_memory()?);
+        put_end(&mut out, indexes.offsets.end()?);
+        put_end(&mut out, indexes.times.end()?);
         out.put_u64(self.active.builder.bytes_since_entry());
         put_entry(&mut out, self.active.builder.max());
         out.put_u8(is_file_current.into());
@@ -118,7 +115,7 @@ impl Log {
             out.put_i64(*start);
         }
         out.extend(snapshot::encode(&self.producers));
-        (out.len() <= BYTES_MAX).then_some(out)
+        Some(out)
     }
 
     /// Whether these files are the whole log, and a start would have nothing to repair or remove.
@@ -127,15 +124,14 @@ impl Log {
         let listed = listed.map(|(base, it)| (*base, it.size_bytes));
         let own = self.segments.iter();
         let indexes = self.active_segment().indexes.read();
+        let counts = listing
+            .segments
+            .values()
+            .next_back()
+            .map(|it| it.entry_counts());
         let second = self.segments.get(1);
         listed.eq(own.map(|it| (it.base_offset(), it.size_bytes())))
-            && listing
-                .segments
-                .values()
-                .next_back()
-                .map(|it| it.entry_counts())
-                == Some((indexes.offsets.len(), indexes.times.len()))
-            && !indexes.has_unwritten()
+            && counts.is_some_and(|it| it.0 >= indexes.offsets.len() && it.1 >= indexes.times.len())
             && second.is_none_or(|it| it.base_offset() > self.log_start_offset)
             && !(self.aborts.is_kept || self.producers.has_transactions())
             && self.missing.files.is_empty()
@@ -172,7 +168,7 @@ impl Log {
         log.segments = segments.collect();
         let active = Arc::clone(log.active_segment());
         let mut indexes = active.indexes.write();
-        let (offset, time) = summary.last_entries;
+        let (offset, time) = summary.index_ends;
         indexes.offsets.resume(offset, are_indexes_synced);
         indexes.times.resume(time, are_indexes_synced);
         log.active.builder =
@@ -192,6 +188,16 @@ fn fingerprint(files: &[DirEntry]) -> u64 {
         bytes.put_i64(file.modified_ms);
     }
     XxHash3_64::oneshot(&bytes)
+}
+
+fn put_end(out: &mut Vec<u8>, end: End<impl Entry>) {
+    out.put_u64(end.count);
+    put_entry(out, end.last);
+}
+
+fn take_end<E: Entry>(bytes: &mut &[u8]) -> Option<End<E>> {
+    let (count, last) = (bytes.try_get_u64().ok()?, take_entry(bytes)?);
+    Some(End { count, last })
 }
 
 fn put_entry(out: &mut Vec<u8>, entry: Option<impl Entry>) {

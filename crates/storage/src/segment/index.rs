@@ -98,6 +98,13 @@ impl Entry for TimeEntry {
     }
 }
 
+/// The number of an index's entries, and the last one. Its file may have more.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct End<E> {
+    pub(crate) count: u64,
+    pub(crate) last: Option<E>,
+}
+
 /// Entries that stay in memory after they were written: enough for consumers near the end of the log.
 const RECENT_KEPT: usize = 512;
 /// [`Index::push`] asks for a write after this many unwritten entries.
@@ -166,17 +173,19 @@ impl<E: Entry> Index<E> {
         }
     }
 
-    /// As [`last`](Self::last); `None` if that would read the file.
-    pub(crate) fn last_in_memory(&self) -> Option<Option<E>> {
-        let last = self.recent.last().copied();
-        (last.is_some() || self.written == 0).then_some(last)
+    /// Where the index ends; `None` unless all entries are in the file and the last one is in memory.
+    pub(crate) fn end(&self) -> Option<End<E>> {
+        let (count, last) = (self.written, self.recent.last().copied());
+        let is_known = !self.has_unwritten() && (last.is_some() || count == 0);
+        is_known.then_some(End { count, last })
     }
 
-    /// Continues an index [of a file](Self::of_file) that ends with this entry.
-    pub(crate) fn resume(&mut self, last: Option<E>, is_synced: bool) {
-        self.recent = last.into_iter().collect();
+    /// Continues an index [of a file](Self::of_file) there.
+    pub(crate) fn resume(&mut self, end: End<E>, is_synced: bool) {
+        self.written = end.count;
+        self.recent = end.last.into_iter().collect();
         self.recent_written = self.recent.len();
-        self.is_unsynced = last.is_some() && !is_synced;
+        self.is_unsynced = end.count > 0 && !is_synced;
     }
 
     /// The last entry with a key of at most `key`, if it is in memory.

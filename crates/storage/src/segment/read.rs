@@ -25,7 +25,7 @@ use crate::{Error, ReadError};
 
 /// A smaller read takes less than handing it to another thread and back.
 const LARGE_READ_BYTES_MIN: usize = 128 << 10;
-/// So much behind bytes that were not in the page cache is taken to come from the disk, too.
+/// After a miss of the page cache, a segment counts as cold from its start to this far beyond the miss.
 const COLD_AHEAD_BYTES: u64 = 16 << 20;
 
 /// The result of a read: complete batches of one segment.
@@ -255,7 +255,9 @@ impl Segment {
             // The missing bytes may be on the disk, so the read has to be repeated in blocking mode.
             Ok(_) | Err(ReadError::WouldBlock) if wanted.mode == Mode::Cached => {
                 self.on_read_from_disk(position);
-                (self.cold_until).fetch_max(position + COLD_AHEAD_BYTES, Ordering::Relaxed);
+                // What is written from now on is in memory, and followers read it here.
+                let end = self.size_bytes().min(position + COLD_AHEAD_BYTES);
+                self.cold_until.fetch_max(end, Ordering::Relaxed);
                 Err(ReadError::WouldBlock)
             }
             Ok(read) => Err(self.bad(position + read as u64, wanted, "the file ends early")),

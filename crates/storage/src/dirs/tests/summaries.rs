@@ -92,8 +92,8 @@ fn describe(log: &SharedLog) -> String {
     format!("{start} {end} {epoch:?} {records:?} {times:?} {retry:?} {known:?}")
 }
 
-/// Starts with the summaries and, on a copy of the disk, without. The logs must be alike, also after more records and
-/// another start.
+/// Starts with the summaries and, on a copy of the disk, without. The logs must be alike, also after more records, a
+/// truncation and another start.
 fn compare_starts(bench: &Bench) {
     let plain = copy_of(bench);
     plain.disk.remove(Path::new(FILE)).unwrap();
@@ -104,7 +104,11 @@ fn compare_starts(bench: &Bench) {
             let go_on = |log: SharedLog| {
                 let before = describe(&log);
                 write(&log, 3);
-                (before, describe(&log))
+                let grown = describe(&log);
+                let end = log.lock().log_end_offset();
+                log.lock().truncate_to(end - 4).unwrap();
+                write(&log, 2);
+                (before, grown, describe(&log))
             };
             logs.map(|log| log.map(go_on)).collect::<Vec<_>>()
         });
@@ -241,4 +245,76 @@ fn a_log_with_a_young_file_waits_for_its_summary_and_few_logs_get_none() {
     let before = bench.disk.contents(Path::new(FILE));
     round(&bench, &dirs, 60_000);
     assert_eq!(bench.disk.contents(Path::new(FILE)), before);
+}
+
+#[test]
+fn logs_that_were_closed_as_by_kafka_get_summaries_too() {
+    let bench = Bench::new();
+    let logs = written(&bench).logs();
+    logs.iter().for_each(|(_, log)| log.lock().close().unwrap());
+    bench.disk.overwrite(
+        Path::new("/d/a/.kafka_cleanshutdown"),
+        br#"{"version":0,"brokerEpoch":7}"#,
+    );
+    let dirs = load(&bench).0;
+    round(&bench, &dirs, 60_000);
+    drop(dirs);
+    assert_eq!(count_opened_unread(&bench), logs.len());
+    compare_starts(&bench);
+}
+
+#[test]
+fn a_summary_does_not_count_against_the_checkpoints() {
+    for name in ["recovery-point", "log-start"] {
+        let bench = Bench::new();
+        let count = at_rest(&bench).logs().len();
+        let path = format!("/d/a/{name}-offset-checkpoint");
+        bench.disk.overwrite(Path::new(&path), b"0\n1\nt 1 3\n");
+        assert_eq!(count_opened_unread(&bench), count - 1, "{name}");
+        assert_eq!(load(&bench).1.failed.len(), 1, "it has only two records");
+    }
+}
+
+#[test]
+fn a_log_with_a_transaction_gets_its_snapshot_and_no_summary() {
+    let bench = Bench::new();
+    let dirs = written(&bench);
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder
+        .set_producer(ProducerId(6), ProducerEpoch(0), 0)
+        .set_transactional(true);
+    builder.set_base_offset(1).set_leader_epoch(LeaderEpoch(0));
+    builder.append(NOW_MS, None, None, &[]).unwrap();
+    let log = dirs.log(&tp(0)).unwrap();
+    log.lock()
+        .append_as_follower(builder.build().unwrap().bytes)
+        .unwrap();
+    let count = dirs.logs().len();
+    close(&dirs, 7);
+    drop((dirs, log));
+    assert!(
+        bench
+            .names("/d/a/t-0")
+            .contains(&"00000000000000000002.snapshot".to_owned())
+    );
+    assert_eq!(count_opened_unread(&bench), count - 1);
+    let producers = load(&bench).0.log(&tp(0)).unwrap().lock().producers();
+    assert!(
+        producers
+            .iter()
+            .any(|it| it.transaction_start_offset == Some(1))
+    );
+}
+
+#[test]
+fn summaries_that_found_no_room_are_written_when_there_is() {
+    let bench = Bench::new();
+    let dirs = written(&bench);
+    let full = Fault::Error(ErrorKind::StorageFull);
+    bench.disk.plan(Some(Op::Write), 0, u64::MAX, full);
+    round(&bench, &dirs, 60_000);
+    assert_eq!(bench.disk.contents(Path::new(FILE)), None);
+    bench.disk.heal();
+    round(&bench, &dirs, 60_000);
+    assert_eq!(count_opened_unread(&bench), dirs.logs().len());
 }
