@@ -69,7 +69,8 @@ impl Outbox {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
             self.advance(written);
-            bytes_max -= written;
+            // With TLS the count may be that of an earlier, larger write that was pending.
+            bytes_max = bytes_max.saturating_sub(written);
         }
         Poll::Ready(Ok(()))
     }

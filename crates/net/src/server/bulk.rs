@@ -5,6 +5,7 @@
 //! in a queue of their own.
 
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -20,8 +21,14 @@ pub(super) const BULK_BYTES_MIN: usize = 128 * 1024;
 /// of the other connections, and behind a thousand busy ones it would stand for seconds. One time for all would let them
 /// go at the same moment.
 const WAIT_PER_CONNECTION: Duration = Duration::from_millis(4);
-/// While more connections wait, a turn writes [`BULK_BYTES_MIN`] at most.
+/// But no longer than this, far below the timeouts of clients.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+/// More connections in the queue are a crowd.
 const FEW_MAX: usize = 8;
+/// A crowd is over after so many large writes without it. The queue is also short while all wait for the disk.
+const CALM_WRITES: u32 = 1000;
+/// In a crowd a turn writes this part of what is unsent, and [`BULK_BYTES_MIN`] at least: 50 MB must not take 400 turns.
+const PARTS: usize = 8;
 
 /// The queue of one listener.
 #[derive(Debug, Default)]
@@ -29,6 +36,8 @@ pub(super) struct BulkQueue {
     permits: OnceLock<Arc<Semaphore>>,
     /// Each connection that waits holds a reference.
     waiting: Arc<()>,
+    /// Large writes until the crowd is over.
+    crowded_for: AtomicU32,
 }
 
 impl BulkQueue {
@@ -36,9 +45,21 @@ impl BulkQueue {
         Arc::strong_count(&self.waiting) - 1
     }
 
-    /// Whether turns have to be short.
-    pub(super) fn is_crowded(&self) -> bool {
-        self.waiting_count() > FEW_MAX
+    /// How much of its unsent bytes a connection may write now. In a crowd, many of them only after a wait in the queue.
+    pub(super) fn writable_bytes(&self, unsent_bytes: usize, has_waited: bool) -> usize {
+        if unsent_bytes < BULK_BYTES_MIN {
+            return usize::MAX;
+        }
+        let crowded_for = match self.waiting_count() > FEW_MAX {
+            true => CALM_WRITES,
+            false => self.crowded_for.load(Ordering::Relaxed).saturating_sub(1),
+        };
+        self.crowded_for.store(crowded_for, Ordering::Relaxed);
+        match crowded_for {
+            0 => usize::MAX,
+            _ if has_waited => BULK_BYTES_MIN.max(unsent_bytes / PARTS),
+            _ => 0,
+        }
     }
 
     fn wait(&self) -> Waiting {
@@ -49,7 +70,10 @@ impl BulkQueue {
         let patience = WAIT_PER_CONNECTION * self.waiting_count().try_into().unwrap_or(u32::MAX);
         Box::pin(async move {
             let _counted = counted;
-            let permit = timeout(patience, permits.acquire_owned()).await.ok()?.ok();
+            let permit = timeout(patience.min(WAIT_MAX), permits.acquire_owned())
+                .await
+                .ok()?
+                .ok();
             // The runtime looks at its sockets first, and runs what is ready.
             yield_now().await;
             permit
@@ -62,7 +86,7 @@ type Waiting = Pin<Box<dyn Future<Output = Option<OwnedSemaphorePermit>> + Send>
 /// Is held for one turn, and lets the next connection have its own when it is dropped.
 pub(super) struct Permit {
     /// Whether the connection has waited in the queue.
-    pub(super) is_for_bulk: bool,
+    pub(super) has_waited: bool,
     _held: Option<OwnedSemaphorePermit>,
 }
 
@@ -82,13 +106,13 @@ impl Place {
         if let Self::Due = self {
             *self = Self::Waiting(queue.wait());
         }
-        let (is_for_bulk, held) = match self {
+        let (has_waited, held) = match self {
             Self::Waiting(waiting) => (true, ready!(waiting.as_mut().poll(cx))),
             Self::Outside | Self::Due => (false, None),
         };
         *self = Self::Outside;
         Poll::Ready(Permit {
-            is_for_bulk,
+            has_waited,
             _held: held,
         })
     }
@@ -143,5 +167,19 @@ mod tests {
             );
         }
         assert_eq!(queue.waiting_count(), 0);
+    }
+
+    #[tokio::test]
+    async fn large_writes_wait_and_go_in_pieces_until_a_crowd_has_been_gone_for_a_while() {
+        let queue = BulkQueue::default();
+        let all = |unsent| [false, true].map(|has_waited| queue.writable_bytes(unsent, has_waited));
+        assert_eq!(all(1 << 20), [usize::MAX; 2]);
+        let crowd: Vec<_> = (0..=FEW_MAX).map(|_| queue.wait()).collect();
+        assert_eq!(all(1000), [usize::MAX; 2]);
+        assert_eq!(all(40 << 20), [0, 5 << 20]);
+        drop(crowd);
+        assert_eq!(all(300_000), [0, BULK_BYTES_MIN]);
+        let mut later = (0..CALM_WRITES).map(|_| all(300_000));
+        assert!(later.any(|bytes| bytes == [usize::MAX; 2]));
     }
 }

@@ -22,12 +22,13 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::bulk::{BULK_BYTES_MIN, BulkQueue, Place};
+use super::bulk::{BulkQueue, Place};
 use super::charges::{Charge, Charges};
 use super::counters::Counters;
 use super::gate::{self, Entry, Gate, Visitor};
 use super::refused::{Head, log_refused_login, log_refused_node};
 use super::resting::History;
+use super::turn::Turn;
 use super::{
     Answer, ConnectionContext, DeferredReply, Limits, PREFACE, Prefixed, Reply, ReplyFuture,
     Service,
@@ -36,10 +37,6 @@ use crate::budget::Budgets;
 use crate::buffers::BufferPool;
 use crate::frames::{FrameError, FrameReader, LENGTH_BYTES};
 use crate::outbox::Outbox;
-
-/// After this many frames, or bytes of frames, in one turn the task yields to others.
-const TURN_FRAMES: usize = 32;
-const TURN_BYTES: usize = 256 * 1024;
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -202,14 +199,11 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
             }
-            let mut turn = Turn {
-                is_for_bulk: permit.is_for_bulk,
-                ..Turn::default()
-            };
+            let mut turn = Turn::after(&permit);
             if let Poll::Ready(end) = self.poll_turns(&mut turn, cx) {
                 return Poll::Ready(end);
             }
-            if turn.is_cut_short || turn.moved_bytes >= BULK_BYTES_MIN {
+            if turn.is_next_large() {
                 place = Place::Due;
             }
             self.poll_timer(timer.as_mut(), cx)
@@ -271,6 +265,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                     Ok(0) => return Poll::Ready(End::Closed(CloseReason::Peer)),
                     Ok(bytes) => {
                         turn.moved_bytes += bytes;
+                        turn.has_read = true;
                         self.last_traffic = Instant::now();
                     }
                     Err(error) => return Poll::Ready(End::Closed(error.into())),
@@ -509,11 +504,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             return Ok(());
         }
         let before = self.outbox.queued_bytes();
-        let bytes_max = match before >= BULK_BYTES_MIN && self.shared.bulk.is_crowded() {
-            true if turn.is_for_bulk => BULK_BYTES_MIN,
-            true => 0,
-            false => usize::MAX,
-        };
+        let bytes_max = self.shared.bulk.writable_bytes(before, turn.has_waited);
         let polled = self.outbox.poll_write(&mut self.io, bytes_max, cx);
         turn.is_cut_short = polled.is_ready() && !self.outbox.is_empty();
         if self.outbox.queued_bytes() < before {
@@ -633,26 +624,5 @@ impl<IO, S> fmt::Debug for Connection<IO, S> {
             .field("in_flight_bytes", &self.charges.in_flight_bytes)
             .field("unsent_bytes", &self.outbox.queued_bytes())
             .finish_non_exhaustive()
-    }
-}
-
-/// What a connection has done since its task last yielded.
-#[derive(Default)]
-struct Turn {
-    frames_count: usize,
-    frames_bytes: usize,
-    /// Read and written.
-    moved_bytes: usize,
-    /// Whether the connection has waited in the queue for large turns.
-    is_for_bulk: bool,
-    /// Whether the socket would take more of the responses.
-    is_cut_short: bool,
-}
-
-impl Turn {
-    fn is_over(&mut self, frame_bytes: usize) -> bool {
-        self.frames_count += 1;
-        self.frames_bytes += frame_bytes;
-        self.frames_count >= TURN_FRAMES || self.frames_bytes >= TURN_BYTES
     }
 }

@@ -25,6 +25,7 @@ mod refused;
 mod resting;
 mod service;
 mod socket;
+mod turn;
 
 pub use accept::{Server, serve};
 pub use arrivals::ConnectionRates;
