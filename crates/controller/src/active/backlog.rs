@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-/// Counts waiting messages. Pure; owned by the deciding task. Messages are read in order. So if `n` messages wait at
-/// some time, everything sent before that time has been read after `n` more reads.
+/// Counts waiting messages. Pure; owned by the deciding task. Heartbeats are read in order, and before requests.
+/// So if `n` wait at some time, all that were sent before that time have been read after `n` more reads.
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     /// Messages still to be read of those that waited at `since`.

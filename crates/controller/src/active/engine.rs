@@ -141,9 +141,9 @@ impl Engine {
         }
     }
 
-    /// Begins a batch on the committed image, when the next `waiting_count` events have all heartbeats that wait.
-    /// `offset` is the one that the next entry of the log will get. `None`: the log has an entry that is not applied yet, from another leader
-    /// or from a proposal that was given up.
+    /// Begins a batch on the committed image. All heartbeats that wait now are among the next `waiting_count` events.
+    /// `offset` is the one that the next entry of the log will get. `None`: the log has an entry that is not applied
+    /// yet, from another leader or from a proposal that was given up.
     ///
     /// # Errors
     /// Nothing can be decided on this image.
