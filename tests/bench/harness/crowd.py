@@ -24,6 +24,9 @@ COLD_PARTITIONS, COLD_BATCHES, RECORDS_PER_BATCH = 50, 300, 60
 FROZEN_S, THAWED_S = 0.8, 0.03
 FORGET_EVERY_S = 0.5
 SETTLE_S = 3
+# The crowd stands for clients on other machines, so it gets only the processor time that is left. That takes a session of
+# its own, where Linux has groups for them: 400 threads of the lowest priority still weigh more than one of the broker.
+ELSEWHERE = ["setsid", "sh", "-c", 'echo 19 2>/dev/null >/proc/self/autogroup; exec chrt --idle 0 "$@"', "sh"]
 
 
 def run(tools, target, say):
@@ -60,10 +63,8 @@ def beside(one, leader, crowd):
     seconds, address = one.tools.seconds, leader.address
 
     def burden():
-        # The crowd stands for clients on other machines, so it gets only the processor time that is left.
-        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         return one.load("crowd", bootstrap=address, busy="busy", cold="cold", records=COLD_BATCHES * RECORDS_PER_BATCH,
-                        warmup=SETTLE_S, secs=seconds + 1, **crowd)
+                        warmup=SETTLE_S, secs=seconds + 1, through=ELSEWHERE, **crowd)
 
     most = [0]
 

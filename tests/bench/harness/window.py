@@ -43,12 +43,12 @@ class Window:
             self.profiler.stop(recording)
 
 
-def load(binary, window, kind, timeout=300, on_start=None, **arguments):
+def load(binary, window, kind, timeout=300, on_start=None, through=(), **arguments):
     """One run of the load generator: what it measured, and what the window saw."""
     command = [str(binary), kind, "--bootstrap", window.cluster.bootstrap]
     for name, value in arguments.items():
         command += [f"--{name.replace('_', '-')}", str(value)]
-    return run(command, window, timeout, on_start)
+    return run([*through, *command], window, timeout, on_start)
 
 
 def run(command, window, timeout=300, on_start=None):
