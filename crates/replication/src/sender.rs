@@ -94,6 +94,12 @@ pub trait LedPartitions {
         bytes_max: usize,
     ) -> Take<Self::Records>;
 
+    /// Whether [`take`](Self::take) has kept the thread for long enough. The frame then ends, and the other partitions
+    /// stay in their order for the next one.
+    fn is_turn_over(&self) -> bool {
+        false
+    }
+
     /// The offsets to tell on the session, if they are news.
     fn take_offsets(&mut self, partition: &Self::Partition, session: SessionId) -> Option<Offsets>;
 
@@ -528,7 +534,11 @@ impl<P: Clone, R> Sender<P, R> {
         now: Duration,
     ) {
         let mut bytes = 0;
-        while bytes < self.limits.frame_bytes && frame.len() < FRAME_ITEMS && self.has_window() {
+        while bytes < self.limits.frame_bytes
+            && frame.len() < FRAME_ITEMS
+            && self.has_window()
+            && !led.is_turn_over()
+        {
             let Some(handle) = self.data.pop_front() else {
                 return;
             };

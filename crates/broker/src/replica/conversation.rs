@@ -11,7 +11,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use replication::{Sender, SenderLimits};
+use replication::{LedPartitions as _, Sender, SenderLimits};
 use rpc::replication::{AckReceiver, Broken, FrameSender, LeaderFrame};
 use tokio::task::yield_now;
 use tokio::time::Instant;
@@ -85,6 +85,7 @@ impl Conversation {
         acks: &mut AckReceiver,
         timer: &mut LazyTimer,
     ) -> Poll<Ended> {
+        self.led.begin_turn();
         loop {
             let now = self.began.elapsed();
             let Self { sender, led, .. } = self;
@@ -120,9 +121,9 @@ impl Conversation {
             }
             while sender.has_frame(now) {
                 let is_ripe = self.is_ripe || now > self.packed_at + DENSE;
-                if !is_ripe {
+                if !is_ripe || led.is_turn_over() {
                     self.is_ripe = true;
-                    // Requests that came at the same time go into the same frame.
+                    // Other tasks run first, and requests that came at the same time go into the same frame.
                     let _next_turn = pin!(yield_now()).poll(cx);
                     return Poll::Pending;
                 }

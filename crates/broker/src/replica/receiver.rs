@@ -23,7 +23,7 @@ use rpc::replication::{
     ToFollower, Welcome,
 };
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -38,6 +38,8 @@ use followed::FollowedHere;
 /// After so many record bytes, or frames, the leader is answered, whatever else has come.
 const ANSWERED_BYTES: usize = 64 << 10;
 const ANSWERED_FRAMES: usize = 16;
+/// After so many messages other tasks run first. Each may create the folder of a log, which takes 100 µs.
+const MESSAGES_PER_TURN: usize = 256;
 /// Smaller pieces of records are copied together before they are written.
 const PIECE_BYTES_MIN: usize = 4 << 10;
 /// The same answer to every refused caller, so that one that is no broker learns nothing from it.
@@ -90,6 +92,7 @@ async fn serve(state: Arc<BrokerState>, stream: Incoming, stop: CancellationToke
         lane,
         late_acks,
         began: Instant::now(),
+        message_count: 0,
     };
     let ended = tokio::select! {
         () = stop.cancelled() => None,
@@ -131,6 +134,8 @@ struct FromLeader {
     lane: Lane,
     late_acks: Arc<LateAcks>,
     began: Instant,
+    /// Since other tasks were last made to run.
+    message_count: usize,
 }
 
 impl FromLeader {
@@ -196,6 +201,10 @@ impl FromLeader {
         let now = || self.began.elapsed();
         let work = self.receiver.on_message(&mut self.followed, message, now);
         self.carry_out(work).await;
+        self.message_count = (self.message_count + 1) % MESSAGES_PER_TURN;
+        if self.message_count == 0 {
+            yield_now().await;
+        }
     }
 
     async fn carry_out(&mut self, work: Option<OnDisk<Arc<Partition>>>) {

@@ -226,6 +226,46 @@ async fn a_follower_far_behind_catches_up_while_records_keep_coming() {
 }
 
 #[tokio::test]
+async fn other_tasks_run_while_a_follower_gets_a_record_of_very_many_partitions() {
+    const COUNT: i32 = 500;
+    let (mut pair, id) = (Pair::new().await, topic_id("t"));
+    let more = (1..COUNT).map(|index| partition(id, index, &[1, 2], &[1, 2], 1));
+    pair.apply(&Vec::from_iter(more)).await;
+    for partition in pair.leader.state.partitions.all() {
+        let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
+        appended.expect("appended");
+    }
+    // A leader has nothing in memory of what was written before its epoch.
+    let elected = (0..COUNT).map(|index| v1::PartitionChange {
+        topic_id: id.0.as_bytes().to_vec().into(),
+        index,
+        partition_epoch: 1,
+        leader: Some(1),
+        ..v1::PartitionChange::default()
+    });
+    pair.apply(&Vec::from_iter(elected.map(Into::into))).await;
+    pair.follower.receive();
+    let (disk, followed) = (&pair.leader.disk, pair.follower.state.partitions.all());
+    let (first, mut most) = (disk.calls(), 0);
+    let lacks_record = |it: &Arc<Partition>| it.log().lock().log_end_offset() == 0;
+    let copied = async {
+        while followed.iter().any(lacks_record) {
+            let before = disk.calls();
+            tokio::task::yield_now().await;
+            most = most.max(disk.calls() - before);
+        }
+    };
+    timeout(Duration::from_mins(1), copied)
+        .await
+        .expect("in time");
+    let all = disk.calls() - first;
+    assert!(
+        all >= 500 && most < all / 3,
+        "{most} of {all} calls in one turn"
+    );
+}
+
+#[tokio::test]
 async fn a_follower_begins_within_a_batch_where_its_leader_does() {
     let mut pair = Pair::new().await;
     pair.leader.produce(&batch(&["a", "b", "c"]));

@@ -22,6 +22,10 @@ use super::LIMITS;
 use crate::partition::{Connection, Partition, ToSend};
 use crate::state::BrokerState;
 
+/// Reads of files in one turn of the connection's task. Each may have to open its file first, which takes 200 µs from the
+/// disk, and a follower with a new disk needs one of every partition.
+const READS_PER_TURN: usize = 32;
+
 /// A read on its way.
 #[derive(Debug)]
 struct Reading {
@@ -40,6 +44,8 @@ pub(super) struct LedHere {
     /// Partitions whose files are looked for, as the follower lacks records.
     file_checks: HashMap<PartitionKey, oneshot::Receiver<bool>>,
     reading: Option<Reading>,
+    /// Of this turn.
+    read_count: usize,
 }
 
 impl LedHere {
@@ -49,7 +55,13 @@ impl LedHere {
             connection,
             file_checks: HashMap::new(),
             reading: None,
+            read_count: 0,
         }
+    }
+
+    /// Other tasks have run.
+    pub(super) fn begin_turn(&mut self) {
+        self.read_count = 0;
     }
 
     pub(super) fn connection(&self) -> &Connection {
@@ -65,12 +77,13 @@ impl LedHere {
 
     /// Records that were appended a short while ago. A replica for which the page cache does not do goes to the other lane.
     fn read_cached(
-        &self,
+        &mut self,
         partition: &Partition,
         session: SessionId,
         reader: &LogReader,
         (from, horizon): (Offset, Offset),
     ) -> Take<Vec<Bytes>> {
+        self.read_count += 1;
         let end = reader.log_end_offset();
         match reader.try_read_cached(from, LIMITS.frame_bytes, end, true) {
             Ok(read) if !read.bytes.is_empty() && read.next_offset >= horizon => {
@@ -305,6 +318,10 @@ impl LedPartitions for LedHere {
             ToSend::Nothing => Take::Nothing,
             ToSend::Gone => Take::Gone,
         }
+    }
+
+    fn is_turn_over(&self) -> bool {
+        self.read_count >= READS_PER_TURN
     }
 
     fn take_offsets(&mut self, partition: &Arc<Partition>, session: SessionId) -> Option<Offsets> {
