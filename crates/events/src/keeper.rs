@@ -28,6 +28,9 @@ const FLUSH_AFTER: Duration = Duration::from_secs(1);
 const REOPEN_AFTER: Duration = Duration::from_secs(30);
 /// The history's time never goes back, so a controller whose clock is further ahead must not set it.
 const AHEAD_MAX_MS: TimestampMs = 3_600_000;
+/// The thread gives way to the others. When a broker with 100,000 partitions returns, their history takes a third of the
+/// processor time, and their ISRs should not wait for it. On Linux the value belongs to the thread.
+const NICENESS: i32 = 10;
 /// Lines in the log between two flushes.
 const LINES_MAX: usize = 20;
 
@@ -66,6 +69,7 @@ impl Keeper {
     }
 
     pub(crate) fn run(mut self, works: &Receiver<Work>) {
+        let _is_lowered = rustix::process::nice(NICENESS);
         self.open();
         loop {
             let work = match self.pause() {
