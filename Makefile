@@ -55,6 +55,11 @@ test: setup ## all tests of the workspace; those that need Kafka's jars use KAFK
 	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest run --locked --workspace --test-threads $(PLACES)
 	$(CARGO) test --quiet --locked --workspace --doc
 
+.PHONY: controls
+controls: setup ## the tests that only Apache Kafka takes part in: they show that a scenario or a lesson expects the right thing
+	KAFKA_LIBS=$$(tests/tools kafka-libs) PATH="$$(tests/tools cargo-nextest):$$PATH" \
+		$(CARGO) nextest run --locked --workspace --ignore-default-filter -E 'not default()'
+
 .PHONY: sim
 sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions or --voters; crates/sim)
 	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
