@@ -67,6 +67,8 @@ def run(tools, target, say, count):
         gap_ms = failover_ms(first, lambda: one.load("delete", topic=deleted))
         say(f"failover right after {width:,} partitions were deleted: {gap_ms:.0f} ms")
         say(f"with a full disk: {lines_with_full_disk(cluster, first)} lines in a minute, in the logs of all nodes")
+        fenced_count = sum(log(node).count('why="session timed out"') for node in cluster.nodes)
+        say(f"brokers that were fenced for silence in all this: {fenced_count}")
         cluster.kill_all()
         say("removing the files")
 
@@ -76,17 +78,18 @@ def lines_with_full_disk(cluster, node):
     mount = f'mount -t tmpfs -o size={FULL_DISK_MB}m tmpfs data && exec "$@"'
     cluster.start_node(node, through=["unshare", "--map-root-user", "--mount", "sh", "-c", mount, "sh"])
 
-    def log(one):
-        return (one.folder / "server.log").read_text()
-
     deadline = time.monotonic() + IDLE_S
     while "no room left on the disk" not in log(node):
         if time.monotonic() > deadline:
             raise cluster.failure(node, "has not filled its disk")
         time.sleep(1)
-    # It is fenced meanwhile.
-    time.sleep(10)
+    # It is fenced meanwhile, and leaves the ISRs that it had joined.
+    time.sleep(15)
     before = sum(log(one).count("\n") for one in cluster.nodes)
     time.sleep(60)
     cluster.check_running()
     return sum(log(one).count("\n") for one in cluster.nodes) - before
+
+
+def log(node):
+    return (node.folder / "server.log").read_text()
