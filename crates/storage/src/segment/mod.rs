@@ -15,6 +15,7 @@
 pub(crate) mod abort_index;
 pub(crate) mod aborts;
 pub(crate) mod buffers;
+mod cold;
 mod cursors;
 pub(crate) mod index;
 mod index_rebuild;
@@ -39,6 +40,7 @@ use crate::Error;
 use crate::disk::{Disk, DiskFile, write_all_at, writes_are_lost};
 use crate::files::names::{self, Kind};
 use abort_index::AbortIndex;
+use cold::Cold;
 use cursors::Cursors;
 use index::{Index, OffsetEntry, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
@@ -62,8 +64,7 @@ pub(crate) struct Segment {
     size_bytes: AtomicU64,
     /// The part that reads have to verify. Locked for a few instructions only.
     unverified: Mutex<Unverified>,
-    /// Reads below this position have lately missed the page cache. Only a hint.
-    cold_until: AtomicU64,
+    cold: Cold,
     /// Set before bytes below `size_bytes` are truncated, or the file is removed.
     is_changed: AtomicBool,
     /// Whether the file was gone at the last attempt to open it.
@@ -155,7 +156,7 @@ impl Segment {
             file: Arc::default(),
             size_bytes: AtomicU64::new(size_bytes),
             unverified: Mutex::new(Unverified::below(size_bytes)),
-            cold_until: AtomicU64::new(0),
+            cold: Cold::default(),
             is_changed: AtomicBool::new(false),
             is_lost: AtomicBool::new(false),
             has_lost_writes: Mutex::new(false),
@@ -289,9 +290,8 @@ impl Segment {
         self.file.close();
     }
 
-    /// Closes the file if it was not used since the last call, and forgets what was not in the page cache.
+    /// Closes the file if it was not used since the last call.
     pub(crate) fn close_if_unused(&self) {
-        self.cold_until.store(0, Ordering::Relaxed);
         self.file.close_if_unused();
     }
 

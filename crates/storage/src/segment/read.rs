@@ -23,11 +23,6 @@ use crate::disk::DiskFile;
 use crate::files::names::Kind;
 use crate::{Error, ReadError};
 
-/// A smaller read takes less than handing it to another thread and back.
-const LARGE_READ_BYTES_MIN: usize = 128 << 10;
-/// After a miss of the page cache, a segment counts as cold from its start to this far beyond the miss.
-const COLD_AHEAD_BYTES: u64 = 16 << 20;
-
 /// The result of a read: complete batches of one segment.
 #[derive(Debug, Clone)]
 pub(crate) struct FoundBatches {
@@ -234,7 +229,8 @@ impl Segment {
         length: usize,
         wanted: &ReadRequest,
     ) -> Result<Content, ReadError> {
-        if wanted.mode == Mode::Cached && self.is_for_other_threads(position, length) {
+        let is_behind = position + (length as u64) < self.size_bytes();
+        if wanted.mode == Mode::Cached && is_behind && self.cold.take_read(position, length) {
             return Err(ReadError::WouldBlock);
         }
         let mut buffer = Buffer::new(length);
@@ -255,23 +251,12 @@ impl Segment {
             // The missing bytes may be on the disk, so the read has to be repeated in blocking mode.
             Ok(_) | Err(ReadError::WouldBlock) if wanted.mode == Mode::Cached => {
                 self.on_read_from_disk(position);
-                // What is written from now on is in memory, and followers read it here.
-                let end = self.size_bytes().min(position + COLD_AHEAD_BYTES);
-                self.cold_until.fetch_max(end, Ordering::Relaxed);
+                self.cold.on_miss(self.size_bytes());
                 Err(ReadError::WouldBlock)
             }
             Ok(read) => Err(self.bad(position + read as u64, wanted, "the file ends early")),
             Err(error) => Err(error),
         }
-    }
-
-    /// Whether this is a large read of a consumer that is behind, where bytes have lately come from the disk. Even from
-    /// the page cache it would keep a thread that serves clients for a millisecond: the kernel starts to read ahead, and
-    /// the checksums have to be verified.
-    fn is_for_other_threads(&self, position: u64, length: usize) -> bool {
-        length >= LARGE_READ_BYTES_MIN
-            && position < self.cold_until.load(Ordering::Relaxed)
-            && position + (length as u64) < self.size_bytes()
     }
 
     /// Checks a position from the index. An index entry has the last offset of its batch, so that batch cannot begin

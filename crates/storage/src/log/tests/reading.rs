@@ -55,6 +55,6 @@ fn large_reads_behind_a_miss_of_the_page_cache_are_left_to_threads_that_may_wait
     bench.disk.set_cold(false);
     let read = [1000, 200_000, 1 << 20].map(|max_bytes| is_read(&log, max_bytes));
     assert_eq!(read, [true, false, true], "small, behind, up to the end");
-    log.close_unused_files();
-    assert!(is_read(&log, 200_000));
+    let refused = (0..100).take_while(|_| !is_read(&log, 200_000));
+    assert_eq!(refused.count(), 15, "one miss does not last");
 }
