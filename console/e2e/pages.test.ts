@@ -6,7 +6,7 @@ import { clusterOfFile } from './cluster.ts';
 import { PATIENCE_MS } from './patience.ts';
 import { PICTURES, picture } from './pictures.ts';
 
-const cluster = clusterOfFile();
+const cluster = clusterOfFile('--registry');
 const open = browserOfFile();
 
 interface View {
@@ -36,10 +36,17 @@ const VIEWS: Record<string, View> = {
   groups: { path: '/groups', shows: 'text=informes' },
   group: { path: '/groups?name=informes', shows: 'canvas' },
   reset: { path: '/groups?name=facturas', shows: '.changes', press: ['Reset offsets', 'Mover offsets'] },
+  schemas: { path: '/schemas', shows: 'text=ciudades-value' },
+  subject: { path: '/schemas?name=ciudades-value', shows: 'ins:has-text("<b>país</b>")' },
   missing: { path: '/nowhere', shows: '.empty' },
 };
 
 beforeAll(async () => {
+  const fields = [{ name: 'nombre', type: 'string' }, { name: 'pais', type: 'string', doc: '<b>país</b>', default: '' }];
+  for (const count of [1, 2]) {
+    const schema = JSON.stringify({ type: 'record', name: 'Ciudad', fields: fields.slice(0, count) });
+    await cluster.fed(schema, 'registry', 'schema', 'register', 'ciudades-value', '-');
+  }
   const cities = ['Bogotá', 'Quito', 'Lima', 'San José', 'Asunción'];
   const orders = Array.from({ length: 60 }, (_, at) => ({
     key: `cliente-${at % 7}`,

@@ -13,6 +13,7 @@ import Charts from '../pages/charts/index.tsx';
 import Groups from '../pages/groups/index.tsx';
 import Overview from '../pages/overview/index.tsx';
 import Quorum from '../pages/quorum/index.tsx';
+import Schemas from '../pages/schemas/index.tsx';
 import Login from '../pages/session/index.tsx';
 import Timeline from '../pages/timeline/index.tsx';
 import Topics from '../pages/topics/index.tsx';
@@ -42,6 +43,7 @@ function Pages({ session }: { session: Session }) {
         <Route path="/timeline" component={Timeline} />
         <Route path="/topics/*?" component={Topics} />
         <Route path="/groups" component={Groups} />
+        <Route path="/schemas" component={Schemas} />
         <Route>
           <h1 className="unseen">{t.noPage}</h1>
           <Empty title={t.noPage}>{t.noPageHint}</Empty>

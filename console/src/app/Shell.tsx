@@ -30,6 +30,7 @@ const MENU: { group: 'cluster' | 'data'; pages: { path: string; name: IconName }
     pages: [
       { path: '/topics', name: 'topics' },
       { path: '/groups', name: 'groups' },
+      { path: '/schemas', name: 'schemas' },
     ],
   },
 ];

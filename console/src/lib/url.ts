@@ -26,6 +26,8 @@ export const topicHref = (name: string, tab = '') => `/topics/${encodeURICompone
 /** A group may be named `..`, which no path can hold. */
 export const groupHref = (name: string) => `/groups?name=${encodeURIComponent(name)}`;
 
+export const subjectHref = (name: string) => `/schemas?name=${encodeURIComponent(name)}`;
+
 /**
  * A name in the address, exactly as it was put there with `encodeURIComponent`: in `/groups/a%2Fb` part 1 is `a/b`.
  * The router's own parameters are decoded twice, which changes names with a `%`.

@@ -35,6 +35,11 @@ impl Asker {
         }
     }
 
+    pub(crate) fn new(principal: Principal, host: IpAddr) -> Self {
+        let principal = Some(Arc::new(principal));
+        Self { principal, host }
+    }
+
     /// Who, and from where.
     pub(crate) fn named(&self) -> (&Principal, IpAddr) {
         (self.principal.as_deref().unwrap_or(&ANONYMOUS), self.host)

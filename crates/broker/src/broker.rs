@@ -24,6 +24,7 @@ use crate::background::threads::join;
 use crate::background::workers::run_blocking;
 use crate::background::{Background, housekeeping};
 use crate::error::BrokerError;
+use crate::from_brokers::FromBrokers;
 use crate::groups::MovedGroups;
 use crate::inter_broker::InterBroker;
 use crate::lifecycle::heartbeat::{self, Pulse};
@@ -35,7 +36,7 @@ use crate::measuring::lag::{self, OwnEnds};
 use crate::observer::Observer;
 use crate::replica;
 use crate::state::{BrokerOptions, BrokerState};
-use crate::transactions::{self, FromBrokers};
+use crate::transactions;
 
 /// How long a stopping broker waits for its leaderships to be taken over.
 const HANDOVER_MAX: Duration = Duration::from_secs(5);
@@ -384,6 +385,8 @@ fn close(state: &BrokerState, background: Option<&Background>) {
     threads.extend(state.workers.stop());
     threads.extend(state.client_workers.stop());
     threads.extend(state.lister.stop());
+    threads.extend(state.schema_host.thread.stop());
+    threads.extend(state.validator.threads.stop());
     threads.extend(state.subscriptions.reader.stop());
     join(threads, &state.log_dirs);
     let high_watermark = |partition: &_| housekeeping::high_watermark(state, partition);

@@ -32,16 +32,19 @@ use crate::lease::Lease;
 use crate::measured::Measured;
 use crate::partition::sync_queue::SyncQueues;
 use crate::partitions::Partitions;
+use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
 use crate::recently_lost::RecentlyLost;
 use crate::replica::Replication;
 use crate::response_budget::ResponseBudget;
+use crate::schema_registry::SchemaHost;
 use crate::subscriptions::Subscriptions;
 use crate::topic_listings::TopicListings;
 use crate::transactions::Transactions;
 use crate::troubled::Troubled;
 use crate::unclaimed::Unclaimed;
 use crate::usage::Usage;
+use crate::validation::Validator;
 
 /// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
 const WORKER_THREADS_PER_DISK: usize = 4;
@@ -109,6 +112,9 @@ pub(crate) struct BrokerState {
     pub(crate) recently_lost: RecentlyLost,
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
+    pub(crate) peers: Peers,
+    pub(crate) schema_host: SchemaHost,
+    pub(crate) validator: Validator,
     pub(crate) lease: Arc<Lease>,
     pub(crate) images: Arc<Images>,
     /// One thread at a time acts on what the cluster decided.
@@ -146,12 +152,8 @@ impl BrokerState {
             workers: Arc::clone(&workers),
         };
         let producer_ids = Arc::new(ProducerIds::new());
-        let transactions = Transactions::new(
-            &options.config,
-            options.dialler.clone(),
-            broker.clone(),
-            Arc::clone(&producer_ids),
-        );
+        let transactions =
+            Transactions::new(&options.config, broker.clone(), Arc::clone(&producer_ids));
         let groups = Groups::new(Arc::clone(&options.config), broker, options.dialler.clone());
         let subscriptions =
             Subscriptions::new(&options.config.client_telemetry, &options.clock, &images);
@@ -161,6 +163,13 @@ impl BrokerState {
             subscriptions,
             groups,
             transactions,
+            peers: Peers::new(
+                Arc::clone(&options.config),
+                Arc::clone(&images),
+                options.dialler.clone(),
+            ),
+            schema_host: SchemaHost::default(),
+            validator: Validator::default(),
             lease,
             images,
             workers,

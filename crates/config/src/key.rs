@@ -62,7 +62,7 @@ pub struct Key {
     importance: Importance,
     synonyms: &'static [&'static str],
     hidden: bool,
-    since_level_2: bool,
+    since_level: Option<i16>,
 }
 
 impl Key {
@@ -119,11 +119,11 @@ impl Key {
         self.hidden
     }
 
-    /// Whether the key exists since level 2 of `raudal.version`. Older nodes do not know it: their controllers refuse
+    /// The level of `raudal.version` that has brought the key. Older nodes do not know it: their controllers refuse
     /// every change to a topic or group that sets it, and their brokers ignore it.
     #[must_use]
-    pub const fn is_since_level_2(&self) -> bool {
-        self.since_level_2
+    pub const fn since_level(&self) -> Option<i16> {
+        self.since_level
     }
 
     /// Whether the value must never be shown.
@@ -145,7 +145,7 @@ impl Key {
             importance: Importance::Medium,
             synonyms: &[],
             hidden: false,
-            since_level_2: false,
+            since_level: None,
         }
     }
 
@@ -217,8 +217,8 @@ impl Key {
         self
     }
 
-    pub(crate) const fn since_level_2(mut self) -> Self {
-        self.since_level_2 = true;
+    pub(crate) const fn since(mut self, level: i16) -> Self {
+        self.since_level = Some(level);
         self
     }
 }

@@ -25,6 +25,13 @@ pub const KEYS: &[&str] = &[
 pub(crate) const ONLY_IN_FILE: &str = "It is read when the node starts. The files that the ssl keys name are read again \
                                        by themselves when they change.";
 
+/// The keys that name listeners for HTTP or HTTPS.
+pub const HTTP_KEYS: [&str; 3] = [
+    "http.listeners",
+    "schema.registry.listeners",
+    "rest.proxy.listeners",
+];
+
 /// The value of one of [`KEYS`] for the listener called `listener`: its own, or else the one of all listeners.
 #[must_use]
 pub fn text<'p>(properties: &'p Properties, listener: &str, key: &str) -> Option<&'p str> {
@@ -34,9 +41,9 @@ pub fn text<'p>(properties: &'p Properties, listener: &str, key: &str) -> Option
 /// Whether a listener of this node, or of the controllers that it calls, has TLS, so that [`KEYS`] matter. Works on
 /// values that were not checked yet.
 pub(crate) fn is_used(properties: &Properties) -> bool {
-    let http = properties.get("http.listeners").unwrap_or_default();
+    let mut http = HTTP_KEYS.into_iter().filter_map(|key| properties.get(key));
     of_listener::any_speaks(properties, |protocol| protocol.ends_with("SSL"))
-        || http.to_ascii_uppercase().contains("HTTPS://")
+        || http.any(|it| it.to_ascii_uppercase().contains("HTTPS://"))
 }
 
 #[cfg(test)]

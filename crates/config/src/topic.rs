@@ -33,6 +33,17 @@ pub enum TimestampType {
     LogAppendTime,
 }
 
+/// The subject under which the schema of a key or value has to be registered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SubjectStrategy {
+    /// `TOPIC-key` or `TOPIC-value`.
+    Topic,
+    /// The full name of the record.
+    Record,
+    /// The topic, a hyphen, and that name.
+    TopicRecord,
+}
+
 /// All settings of a topic. Fields are named like their keys.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicConfig {
@@ -48,6 +59,12 @@ pub struct TopicConfig {
     pub compression_lz4_level: i32,
     /// -131072 to 22.
     pub compression_zstd_level: i32,
+    /// The strategy for keys, if `confluent.key.schema.validation` is on.
+    pub key_validation: Option<SubjectStrategy>,
+    /// The same for values.
+    pub value_validation: Option<SubjectStrategy>,
+    /// `confluent.schema.validation.context.name`; `None` for the default context.
+    pub validation_context: Option<String>,
     /// How long tombstones are kept after their first compaction.
     pub delete_retention_ms: i64,
     /// How long the files of a deleted segment stay on disk.
@@ -142,6 +159,16 @@ pub fn effective(layers: &Layers<'_>) -> TopicConfig {
         compression_gzip_level: read.int("compression.gzip.level"),
         compression_lz4_level: read.int("compression.lz4.level"),
         compression_zstd_level: read.int("compression.zstd.level"),
+        key_validation: read.validation(
+            "confluent.key.schema.validation",
+            "confluent.key.subject.name.strategy",
+        ),
+        value_validation: read.validation(
+            "confluent.value.schema.validation",
+            "confluent.value.subject.name.strategy",
+        ),
+        validation_context: Some(read.text("confluent.schema.validation.context.name"))
+            .filter(|it| it != "default"),
         delete_retention_ms: read.long("delete.retention.ms"),
         file_delete_delay_ms: read.long("file.delete.delay.ms"),
         flush_messages: read.long("flush.messages"),
@@ -237,6 +264,15 @@ impl Reader<'_, '_> {
     fn segment_bytes(&self) -> i32 {
         self.int_if_set("internal.segment.bytes")
             .unwrap_or_else(|| self.int("segment.bytes"))
+    }
+
+    fn validation(&self, switch: &str, strategy: &str) -> Option<SubjectStrategy> {
+        self.boolean(switch)
+            .then(|| match self.text(strategy).rsplit('.').next() {
+                Some("RecordNameStrategy") => SubjectStrategy::Record,
+                Some("TopicRecordNameStrategy") => SubjectStrategy::TopicRecord,
+                _ => SubjectStrategy::Topic,
+            })
     }
 
     fn double(&self, name: &str) -> f64 {

@@ -15,6 +15,7 @@ pub mod missing;
 pub mod numbers;
 pub mod offsets;
 pub mod reasons;
+pub mod schema_text;
 mod state;
 pub mod survey;
 pub mod timeline;

@@ -54,6 +54,9 @@ pub(crate) enum Command {
     /// Read and change settings of topics, brokers and groups
     #[command(subcommand)]
     Config(cmd::config::Command),
+    /// The schema registry: subjects, their versions, and what may follow them
+    #[command(subcommand)]
+    Registry(cmd::registry::Command),
     /// Users who log in with a password that the cluster keeps
     #[command(subcommand)]
     User(cmd::user::Command),
@@ -122,6 +125,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Group(command) => cmd::group::run(command, context).await,
         Command::Txn(command) => cmd::txn::run(command, context).await,
         Command::Config(command) => cmd::config::run(command, context).await,
+        Command::Registry(command) => cmd::registry::run(command, context).await,
         Command::User(command) => cmd::user::run(command, context).await,
         Command::Acl(command) => cmd::acl::run(command, context).await,
         Command::Quota(command) => cmd::quota::run(command, context).await,

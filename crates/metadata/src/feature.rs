@@ -49,6 +49,10 @@ pub const QUOTAS_NEED: &str = "Quotas and delegation tokens need version 5 of ra
 pub const TRANSACTIONS_NEED: &str = "Transactions need version 7 of raudal.version. Upgrade all nodes, then run: kcli \
                                      cluster upgrade";
 
+/// What the schema registry answers below the level that has it.
+pub const SCHEMAS_NEED: &str = "The schema registry needs version 8 of raudal.version. Upgrade all nodes, then run: kcli \
+                                cluster upgrade";
+
 /// Everything this version serves.
 pub const FEATURES: &[Feature] = &[
     Feature {
@@ -110,7 +114,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(7);
+    pub const NEWEST: Self = Self(8);
 
     /// The level of that image.
     #[must_use]
@@ -118,10 +122,10 @@ impl RaudalVersion {
         Self(image.feature_level(RAUDAL_VERSION))
     }
 
-    /// Whether every node knows the configuration keys that came with level 2, those of Kafka 4.4.
+    /// Whether every node knows the configuration keys that came with that level.
     #[must_use]
-    pub const fn knows_keys_since_level_2(self) -> bool {
-        self.0 >= 2
+    pub const fn knows_keys_since(self, level: i16) -> bool {
+        self.0 >= level
     }
 
     /// The level as it is recorded with a new topic: 0 for all levels below 3.
@@ -173,6 +177,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_transactions(self) -> bool {
         self.0 >= 7
+    }
+
+    /// Whether every broker can host the schema registry, and checks records against it.
+    #[must_use]
+    pub const fn has_schemas(self) -> bool {
+        self.0 >= 8
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

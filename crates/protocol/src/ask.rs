@@ -26,7 +26,7 @@ const PREFIX: [u8; 4] = {
 
 /// The supported level of `raudal.version` from which on a broker answers. The finalized level does not matter.
 pub const SINCE_LEVEL: i16 = 6;
-/// A longer question is refused.
+/// A longer question is refused, unless it is for the schema registry.
 pub const QUESTION_BYTES_MAX: usize = 64 << 10;
 /// A longer answer is not sent.
 pub const ANSWER_BYTES_MAX: usize = 16 << 20;

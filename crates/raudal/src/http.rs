@@ -1,22 +1,27 @@
 //! The HTTP listeners: bound before everything else, so that a long start can be watched, and told how the node is.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use broker::{Broker, Signs, Stage};
+use bytes::Bytes;
 use config::server::{Listener, ServerConfig};
+use config::tls::HTTP_KEYS;
 use futures_util::future::BoxFuture;
 use metadata::MetadataOffset;
 use metrics::Registry;
 use net::tls::Acceptor;
 use parking_lot::Mutex;
+use registry::Call;
+use security::Principal;
 use security::acl::Acls;
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, spawn_blocking};
+use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use types::SystemClock;
-use web::{App, Entrance, Readiness};
+use web::{App, Entrance, Readiness, Site};
 
 use crate::between_nodes::tls;
 use crate::failure::{Failure, listen_remedy};
@@ -26,10 +31,11 @@ use crate::supervisor::Supervisor;
 /// The listeners of a running node. Dropping this closes them.
 pub(crate) struct Http {
     shown: Arc<Shown>,
-    urls: Vec<String>,
-    _server: Option<web::Server>,
+    /// In the order of [`HTTP_KEYS`].
+    urls: [Vec<String>; 3],
+    servers: Vec<web::Server>,
     /// Read changed certificates.
-    _following: JoinSet<()>,
+    following: JoinSet<()>,
 }
 
 /// What the listeners know of this process.
@@ -60,24 +66,6 @@ impl Http {
         metrics: Arc<Registry>,
         supervisor: &Supervisor,
     ) -> Result<Self, Failure> {
-        let (mut listeners, mut urls, mut following) = (Vec::new(), Vec::new(), JoinSet::new());
-        for listener in &config.http.listeners {
-            let Some((socket, address)) = listen(config, listener).await? else {
-                continue;
-            };
-            let tls = {
-                let (config, listener) = (Arc::clone(config), listener.clone());
-                spawn_blocking(move || certificates(&config, &listener)).await
-            };
-            let tls = tls.map_err(|error| Failure::Other(error.to_string()))??;
-            if let Some(tls) = tls.clone() {
-                let (name, shown) = (listener.name.clone(), Arc::clone(&tls));
-                metrics.add_certificate(&name, move || Some(shown.validity_ms()?.1));
-                following.spawn(async move { match tls.follow(&name).await {} });
-            }
-            urls.push(format!("{}://{address}", listener.name.to_lowercase()));
-            listeners.push(web::Listener { socket, tls });
-        }
         let shown = Arc::new(Shown {
             config: Arc::clone(config),
             metrics,
@@ -86,19 +74,66 @@ impl Http {
             phase: Mutex::new(Phase::Starting),
         });
         let app = App::new(Arc::clone(config), clock, shown.clone());
-        let server = (!listeners.is_empty()).then(|| web::Server::start(app, listeners));
-        let no_thread = |error| Failure::Other(format!("cannot start threads: {error}"));
-        Ok(Self {
+        let mut http = Self {
             shown,
-            urls,
-            _server: server.transpose().map_err(no_thread)?,
-            _following: following,
-        })
+            urls: Default::default(),
+            servers: Vec::new(),
+            following: JoinSet::new(),
+        };
+        let (own, sites) = (
+            &config.http,
+            [Site::Console, Site::Registry, Site::RestProxy],
+        );
+        for (index, listeners) in [&own.listeners, &own.registry, &own.rest_proxy]
+            .into_iter()
+            .enumerate()
+        {
+            let mut bound = Vec::new();
+            for listener in listeners {
+                bound.extend(http.bind(index, listener).await?);
+            }
+            if !bound.is_empty() {
+                let server = web::Server::start(app.clone(), sites[index], bound);
+                let no_thread = |error| Failure::Other(format!("cannot start threads: {error}"));
+                http.servers.push(server.map_err(no_thread)?);
+            }
+        }
+        Ok(http)
     }
 
-    /// Where the listeners are bound.
-    pub(crate) fn urls(&self) -> &[String] {
-        &self.urls
+    /// Binds a listener of the key with this index, and reads its certificates.
+    async fn bind(
+        &mut self,
+        index: usize,
+        listener: &Listener,
+    ) -> Result<Option<web::Listener>, Failure> {
+        let config = &self.shown.config;
+        let Some((socket, address)) = listen(config, HTTP_KEYS[index], listener).await? else {
+            return Ok(None);
+        };
+        let tls = {
+            let (config, listener) = (Arc::clone(config), listener.clone());
+            spawn_blocking(move || certificates(&config, &listener)).await
+        };
+        let tls = tls.map_err(|error| Failure::Other(error.to_string()))??;
+        if let Some(tls) = tls.clone() {
+            let (name, shown) = (listener.name.clone(), Arc::clone(&tls));
+            // All listeners for HTTPS have the same keys.
+            if self.following.is_empty() {
+                self.shown
+                    .metrics
+                    .add_certificate(&name, move || Some(shown.validity_ms()?.1));
+            }
+            self.following
+                .spawn(async move { match tls.follow(&name).await {} });
+        }
+        self.urls[index].push(format!("{}://{address}", listener.name.to_lowercase()));
+        Ok(Some(web::Listener { socket, tls }))
+    }
+
+    /// Where the listeners of the console, the schema registry and the REST proxy are bound, each with commas between.
+    pub(crate) fn urls(&self) -> [String; 3] {
+        self.urls.each_ref().map(|urls| urls.join(","))
     }
 
     /// The node serves.
@@ -115,7 +150,7 @@ impl Http {
 
 /// Reads the certificates, to find mistakes before anything is started. Blocks.
 pub(crate) fn check(config: &ServerConfig) -> Result<(), Failure> {
-    let mut listeners = config.http.listeners.iter();
+    let mut listeners = config.http.all();
     listeners.try_for_each(|listener| certificates(config, listener).map(drop))
 }
 
@@ -130,6 +165,7 @@ fn certificates(
 /// `None` if the node does without this listener: several nodes on a machine cannot all have the default port.
 async fn listen(
     config: &ServerConfig,
+    key: &str,
     listener: &Listener,
 ) -> Result<Option<(std::net::TcpListener, SocketAddr)>, Failure> {
     let binding = async {
@@ -138,8 +174,8 @@ async fn listen(
     };
     match binding.await {
         Ok(bound) => Ok(Some(bound)),
-        Err(error) if config.http.is_set => Err(Failure::Address(format!(
-            "http.listeners: cannot listen on {}://{}: {error}; {}",
+        Err(error) if config.properties.get(key).is_some() => Err(Failure::Address(format!(
+            "{key}: cannot listen on {}://{}: {error}; {}",
             listener.name,
             listener.bind,
             listen_remedy(&error)
@@ -210,6 +246,26 @@ impl web::Node for Shown {
 
     fn metadata_offset(&self) -> Option<MetadataOffset> {
         Some(self.signs()?.image().offset())
+    }
+
+    fn cluster_id(&self) -> Option<String> {
+        self.signs()?.image().cluster_id().map(str::to_owned)
+    }
+
+    fn ask_registry(
+        &self,
+        user: Principal,
+        host: IpAddr,
+        call: Call,
+    ) -> BoxFuture<'static, Option<Bytes>> {
+        let Some(signs) = self.signs() else {
+            return Box::pin(async { None });
+        };
+        let asking = self
+            .runtime
+            .spawn(async move { signs.ask_registry(user, host, call).await });
+        let asking = AbortOnDropHandle::new(asking);
+        Box::pin(async move { asking.await.ok() })
     }
 
     fn metrics(&self) -> Arc<Registry> {

@@ -321,6 +321,7 @@ impl Node {
         let controller = controller.map(|(name, address)| format!("{name}://{address}"));
         let advertised = config.listeners.advertised.iter();
         let advertised = advertised.map(|it| format!("{}://{}", it.name, it.endpoint));
+        let [http, schema_registry, rest_proxy] = http.urls();
         let dirs = config.log_dirs.iter().map(|dir| dir.display().to_string());
         info!(
             version = env!("CARGO_PKG_VERSION"),
@@ -329,7 +330,9 @@ impl Node {
             cluster_id = self.directories.cluster_id(),
             listeners = join(listeners.chain(controller)),
             advertised = join(advertised),
-            http = http.urls().join(","),
+            http,
+            schema_registry = Some(schema_registry).filter(|it| !it.is_empty()),
+            rest_proxy = Some(rest_proxy).filter(|it| !it.is_empty()),
             log_dirs = join(dirs),
             took_ms = milliseconds(took),
             "started"

@@ -33,6 +33,9 @@ const STREAM_CHECKED_EVERY: Duration = Duration::from_secs(2);
 /// Of the text with which axum refuses a request.
 const REFUSAL_BYTES_MAX: usize = 4096;
 
+pub(crate) const CHALLENGE: HeaderValue =
+    HeaderValue::from_static("Basic realm=\"Raudal\", charset=\"UTF-8\"");
+
 /// Adds the headers of every answer.
 pub(crate) async fn everything(request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
@@ -61,11 +64,7 @@ pub(crate) async fn data(State(app): State<App>, request: Request, next: Next) -
         .extensions()
         .get::<Peer>()
         .map(|peer| (*peer, request.headers().clone()));
-    let Ok(response) = timeout(ANSWER_MAX, next.run(request)).await else {
-        let message = format!("no answer within {} s", ANSWER_MAX.as_secs());
-        return ApiError::new(StatusCode::GATEWAY_TIMEOUT, message).into_response();
-    };
-    let mut response = as_api_error(response).await;
+    let mut response = in_time(next.run(request)).await.into_response();
     let is_stream = response
         .headers()
         .get(CONTENT_TYPE)
@@ -76,14 +75,13 @@ pub(crate) async fn data(State(app): State<App>, request: Request, next: Next) -
     }
     // The console has a page for logins: the browser is not to open a window of its own.
     if response.status() == StatusCode::UNAUTHORIZED && !is_of_console {
-        let challenge = HeaderValue::from_static("Basic realm=\"Raudal\", charset=\"UTF-8\"");
-        response.headers_mut().insert(WWW_AUTHENTICATE, challenge);
+        response.headers_mut().insert(WWW_AUTHENTICATE, CHALLENGE);
     }
     response
 }
 
 /// Waits until this user would not be let in any more.
-async fn until_out(app: App, peer: Peer, headers: HeaderMap) {
+pub(crate) async fn until_out(app: App, peer: Peer, headers: HeaderMap) {
     loop {
         sleep(STREAM_CHECKED_EVERY).await;
         let refusal = Box::pin(Viewer::admit(&app, peer, &headers)).await.err();
@@ -95,8 +93,8 @@ async fn until_out(app: App, peer: Peer, headers: HeaderMap) {
     }
 }
 
-fn check(app: &App, request: &Request) -> Result<()> {
-    let (method, headers) = (request.method(), request.headers());
+/// Refuses what a page of another site has a user's browser send.
+pub(crate) fn check_origin(app: &App, headers: &HeaderMap) -> Result<()> {
     let host = headers.get(HOST).map(|it| it.to_str().unwrap_or("?."));
     // With logins a page of another site gains nothing: the browser has no cookie for its name.
     if !matches!(app.way(), Way::LogIn(..))
@@ -114,6 +112,12 @@ fn check(app: &App, request: &Request) -> Result<()> {
     {
         return Err(ApiError::forbidden("pages of other sites may not ask"));
     }
+    Ok(())
+}
+
+fn check(app: &App, request: &Request) -> Result<()> {
+    let (method, headers) = (request.method(), request.headers());
+    check_origin(app, headers)?;
     if method == Method::POST && !headers.contains_key(OF_CONSOLE) && !has_json(headers) {
         let refusal = ApiError::new(
             StatusCode::UNSUPPORTED_MEDIA_TYPE,
@@ -129,10 +133,17 @@ fn check(app: &App, request: &Request) -> Result<()> {
     Ok(())
 }
 
-fn has_json(headers: &HeaderMap) -> bool {
-    let kind = headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok());
-    let kind = kind.and_then(|it| it.split(';').next());
-    kind.is_some_and(|it| it.trim().eq_ignore_ascii_case("application/json"))
+/// The type of the body in lower case, without its parameters.
+pub(crate) fn media_type(headers: &HeaderMap) -> Option<String> {
+    let kind = headers.get(CONTENT_TYPE)?.to_str().unwrap_or("?");
+    Some(kind.split(';').next()?.trim().to_ascii_lowercase())
+}
+
+/// Also in one of the registry's and the proxy's own types.
+pub(crate) fn has_json(headers: &HeaderMap) -> bool {
+    media_type(headers).is_some_and(|it| {
+        it == "application/json" || (it.starts_with("application/") && it.ends_with("+json"))
+    })
 }
 
 /// Whether no stranger can own this name. One who owns a name can let it point at this node, and a page of that name could
@@ -147,7 +158,7 @@ fn is_own_name(config: &ServerConfig, host: &str) -> bool {
         .advertised
         .iter()
         .chain(&listeners.advertised_controller);
-    let bound = config.http.listeners.iter().map(|it| &it.bind.host);
+    let bound = config.http.all().map(|it| &it.bind.host);
     let mut known = advertised
         .map(|it| &it.endpoint.host)
         .chain(bound)
@@ -157,11 +168,15 @@ fn is_own_name(config: &ServerConfig, host: &str) -> bool {
         || known.any(|own| own.eq_ignore_ascii_case(name))
 }
 
-/// axum refuses paths, queries and bodies in plain text. Programs get all errors in one form.
-async fn as_api_error(response: Response) -> Response {
+/// Waits for an answer. axum refuses paths, queries and bodies in plain text, and programs get all errors in one form.
+pub(crate) async fn in_time(answering: impl Future<Output = Response>) -> Result<Response> {
+    let Ok(response) = timeout(ANSWER_MAX, answering).await else {
+        let message = format!("no answer within {} s", ANSWER_MAX.as_secs());
+        return Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message));
+    };
     let status = response.status();
     if !status.is_client_error() || has_json(response.headers()) {
-        return response;
+        return Ok(response);
     }
     let text = to_bytes(response.into_body(), REFUSAL_BYTES_MAX)
         .await
@@ -170,5 +185,5 @@ async fn as_api_error(response: Response) -> Response {
         true => status.canonical_reason().unwrap_or_default().to_lowercase(),
         false => String::from_utf8_lossy(&text).into_owned(),
     };
-    ApiError::new(status, message).into_response()
+    Err(ApiError::new(status, message))
 }

@@ -1,11 +1,15 @@
 //! What the process of the node tells its HTTP listener.
 
 use std::fmt::Debug;
+use std::net::IpAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use config::server::{Endpoint, SecurityProtocol};
 use futures_util::future::BoxFuture;
 use metrics::Registry;
+use registry::Call;
+use security::Principal;
 use security::acl::Acls;
 
 /// The node's own process, as far as it cannot be asked by Kafka's protocol.
@@ -24,6 +28,17 @@ pub trait Node: Debug + Send + Sync + 'static {
 
     /// A number that changes whenever the cluster's metadata do.
     fn metadata_offset(&self) -> Option<i64>;
+
+    /// The cluster's id; `None` until the broker serves.
+    fn cluster_id(&self) -> Option<String>;
+
+    /// What the schema registry replies to a user, in JSON; `None` until the broker serves.
+    fn ask_registry(
+        &self,
+        user: Principal,
+        host: IpAddr,
+        call: Call,
+    ) -> BoxFuture<'static, Option<Bytes>>;
 
     /// What this process measures.
     fn metrics(&self) -> Arc<Registry>;

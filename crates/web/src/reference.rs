@@ -7,15 +7,15 @@ use serde_json::Value;
 /// The page's look. Its policy allows no styles within a page.
 pub(crate) const STYLE: &str = include_str!("reference.css");
 
-/// The page for an `OpenAPI` description.
-pub(crate) fn page(description: &Value) -> String {
+/// The page for an `OpenAPI` description. `links` is its line of links, in HTML.
+pub(crate) fn page(description: &Value, links: &str) -> String {
     let mut out = String::new();
     // Writing into a string does not fail.
-    let _written = write_page(&mut out, description);
+    let _written = write_page(&mut out, description, links);
     out
 }
 
-fn write_page(out: &mut String, description: &Value) -> fmt::Result {
+fn write_page(out: &mut String, description: &Value, links: &str) -> fmt::Result {
     let (title, about) = (
         Html(&description["info"]["title"]),
         Html(&description["info"]["description"]),
@@ -25,11 +25,19 @@ fn write_page(out: &mut String, description: &Value) -> fmt::Result {
         "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
          <title>{title}</title><link rel=\"icon\" href=\"/icon.svg\"><link rel=\"stylesheet\" href=\"/api/style.css\">\
          <main><h1>{title}</h1><p>{about}</p>\
-         <p><a href=\"/api/v1/openapi.json\">openapi.json</a> · <a href=\"/\">console</a></p><h2>Routes</h2>"
+         <p>{links}</p><h2>Routes</h2>"
     )?;
+    let base = description["servers"][0]["url"]
+        .as_str()
+        .unwrap_or_default();
     for (path, methods) in entries(&description["paths"]) {
         for (method, operation) in entries(methods) {
-            write_route(out, &method.to_uppercase(), path, operation)?;
+            write_route(
+                out,
+                &method.to_uppercase(),
+                &format!("{base}{path}"),
+                operation,
+            )?;
         }
     }
     out.push_str("<h2>Objects</h2>");
@@ -44,7 +52,7 @@ fn write_route(out: &mut String, method: &str, path: &str, operation: &Value) ->
     let path = escaped(path);
     write!(
         out,
-        "<section><h3><b>{method}</b> /api/v1{path}</h3><p>{summary} {more}</p><dl>"
+        "<section><h3><b>{method}</b> {path}</h3><p>{summary} {more}</p><dl>"
     )?;
     for parameter in items(&operation["parameters"]) {
         let name = Html(&parameter["name"]).to_string();

@@ -24,9 +24,9 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
 use crate::peer::Peer;
-use crate::{App, site};
+use crate::{App, registry_site, rest, site};
 
-/// Of all listeners together; further ones wait to be accepted. A browser opens six.
+/// Of a server's listeners together; further ones wait to be accepted. A browser opens six.
 const CONNECTIONS_MAX: usize = 512;
 /// Further ones from one address are closed at once, so that a client that leaks them keeps no probe out.
 const CONNECTIONS_OF_ADDRESS_MAX: usize = 256;
@@ -46,6 +46,17 @@ pub struct Listener {
     pub socket: std::net::TcpListener,
     /// For HTTPS.
     pub tls: Option<Arc<Acceptor>>,
+}
+
+/// What a server answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Site {
+    /// The console and its API, health and metrics.
+    Console,
+    /// The schema registry.
+    Registry,
+    /// The REST proxy.
+    RestProxy,
 }
 
 /// The thread that answers. Dropping this closes all connections.
@@ -82,10 +93,14 @@ impl Server {
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub fn start(app: App, listeners: Vec<Listener>) -> io::Result<Self> {
+    pub fn start(app: App, site: Site, listeners: Vec<Listener>) -> io::Result<Self> {
         let (stop, stopped) = oneshot::channel::<()>();
         let shared = Arc::new(Shared {
-            router: LazyLock::new(Box::new(move || site::router(app))),
+            router: LazyLock::new(Box::new(move || match site {
+                Site::Console => site::router(app),
+                Site::Registry => registry_site::router(app),
+                Site::RestProxy => rest::router(app),
+            })),
             places: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
             counts: Mutex::default(),
         });

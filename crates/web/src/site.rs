@@ -15,6 +15,8 @@ use crate::{App, api, assets, guard, probes, reference, scrape};
 /// Routes read a body only of users who are let in. The one that takes records has a limit of its own.
 const BODY_BYTES_MAX: usize = 256 << 10;
 
+const LINKS: &str = r#"<a href="/api/v1/openapi.json">openapi.json</a> · <a href="/">console</a>"#;
+
 static DESCRIPTION: LazyLock<Value> = LazyLock::new(api::description);
 
 /// All routes of a node.
@@ -29,7 +31,10 @@ pub(crate) fn router(app: App) -> Router {
         .route_layer(from_fn_with_state(app.clone(), guard::data))
         .route("/healthz/live", get(probes::live))
         .route("/healthz/ready", get(probes::ready))
-        .route("/api", get(async || Html(reference::page(&DESCRIPTION))))
+        .route(
+            "/api",
+            get(async || Html(reference::page(&DESCRIPTION, LINKS))),
+        )
         .route("/api/style.css", get((style, reference::STYLE)))
         .route("/api/v1/openapi.json", get(async || Json(&*DESCRIPTION)))
         .fallback(assets::get)

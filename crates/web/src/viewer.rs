@@ -5,8 +5,10 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
-use client::Admin;
+use client::{Admin, Producer};
 use inspect::Look;
+use registry::{Call, Reply};
+use security::Principal;
 
 use crate::credentials::{self, Login};
 use crate::peer::Peer;
@@ -21,6 +23,7 @@ use crate::{ApiError, App, Result};
 pub struct Viewer {
     app: App,
     visit: Arc<Visit>,
+    peer: Peer,
 }
 
 impl Viewer {
@@ -33,7 +36,7 @@ impl Viewer {
         };
         Rights::of(app, visit.user.as_deref(), peer.address)?.check_host()?;
         let app = app.clone();
-        Ok(Self { app, visit })
+        Ok(Self { app, visit, peer })
     }
 
     /// The name that was given at the login; `None` where there are no logins.
@@ -46,6 +49,31 @@ impl Viewer {
     #[must_use]
     pub fn admin(&self) -> &Admin {
         &self.visit.admin
+    }
+
+    pub(crate) fn is_encrypted(&self) -> bool {
+        self.peer.is_encrypted
+    }
+
+    pub(crate) fn has_registry(&self) -> bool {
+        !self.app.config().http.registry.is_empty()
+    }
+
+    /// What the schema registry replies to this user.
+    pub(crate) async fn ask_registry(&self, call: Call) -> Result<Reply> {
+        let (node, user) = (
+            self.app.node(),
+            self.user()
+                .map_or_else(Principal::anonymous, Principal::user),
+        );
+        let reply = node.ask_registry(user, self.peer.address, call).await;
+        let reply = reply.and_then(|it| serde_json::from_slice(&it).ok());
+        reply.ok_or_else(|| ApiError::starting(node.readiness()))
+    }
+
+    /// The producer that all requests of this user to the REST proxy share.
+    pub(crate) async fn producer(&self) -> client::Result<&Producer> {
+        self.visit.producer().await
     }
 
     /// Brokers, partitions, disks and the quorum, as this user sees them.

@@ -3,17 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Admin, Error};
+use client::{Admin, Client, Config, Error, Producer, ProducerConfig};
 use inspect::Look;
 use inspect::survey::ANSWER_WITHIN;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::Instant;
 
 /// A look serves that long, unless the metadata change: only sizes of disks and the quorum's progress get older.
 const LOOK_SERVES: Duration = Duration::from_secs(5);
 /// And so much longer for each partition, so that an open page costs a large cluster no greater share of a processor.
 const LONGER_BY_PARTITION: Duration = Duration::from_millis(2);
+
+/// The largest record of the REST proxy, if its topic takes it.
+const RECORD_BYTES_MAX: usize = 8 << 20;
+/// Two waits of this length are within the minute in which a request is answered.
+const WRITE_WITHIN: Duration = Duration::from_secs(25);
 
 /// What the requests of one user share.
 #[derive(Debug)]
@@ -24,6 +29,7 @@ pub(crate) struct Visit {
     last: Mutex<Option<Taken>>,
     /// A page asks for several views at once, and one look serves them all.
     looking: Semaphore,
+    producer: OnceCell<Producer>,
 }
 
 #[derive(Clone, Debug)]
@@ -50,7 +56,23 @@ impl Visit {
             admin,
             last: Mutex::default(),
             looking: Semaphore::new(1),
+            producer: OnceCell::new(),
         }
+    }
+
+    /// Started at the first call, with connections of its own.
+    pub(crate) async fn producer(&self) -> Result<&Producer, Error> {
+        let config = ProducerConfig {
+            // The records of a request are queued before the sender runs, so they are batched anyway.
+            linger: Duration::ZERO,
+            request_bytes_max: RECORD_BYTES_MAX,
+            delivery_timeout: WRITE_WITHIN,
+            block_max: WRITE_WITHIN,
+            ..ProducerConfig::default()
+        };
+        let start =
+            async || Producer::new(Box::pin(for_records(self.admin.client())).await?, config);
+        self.producer.get_or_try_init(start).await
     }
 
     /// The cluster as this user sees it.
@@ -89,6 +111,16 @@ impl Visit {
         });
         Ok(look)
     }
+}
+
+/// Another client of the same user, for a producer or consumer of the REST proxy.
+pub(crate) async fn for_records(client: &Client) -> Result<Client, Error> {
+    let config = Config {
+        client_id: "raudal-rest-proxy".to_owned(),
+        api_timeout: WRITE_WITHIN,
+        ..Config::new(client.config().bootstrap.clone())
+    };
+    client.connect_again_with(config).await
 }
 
 fn life(look: &Look) -> Duration {

@@ -10,7 +10,7 @@ import subprocess
 from .tool_host import ToolHost
 
 PYTHON_PACKAGES = {
-    "librdkafka": ["confluent-kafka==2.16.1"],
+    "librdkafka": ["confluent-kafka[avro,json,protobuf]==2.16.1"],
     "kafka-python": [
         "kafka-python==3.0.12",
         "lz4==4.4.5",
@@ -28,6 +28,8 @@ class Client:
 
     name: str
     command: list
+    # What to put before `STEP REGISTRY`, if it has serializers for a schema registry.
+    schemas: list | None = None
 
 
 @dataclasses.dataclass
@@ -99,14 +101,24 @@ def python_client(name, sources, cache):
         pip = [target / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check"]
         run([*pip, *packages])
         done(source, target, packages)
-    return Client(name, [target / "bin" / "python", source / "client.py"])
+    python, schemas = target / "bin" / "python", source / "schemas.py"
+    return Client(name, [python, source / "client.py"], [python, schemas] if schemas.is_file() else None)
 
 
 def go_client(source, target):
     if is_stale(source, target):
         run(["go", "build", "-o", target / "client", "."], cwd=source)
         done(source, target)
-    return Client("franz-go", [target / "client"])
+    return Client("franz-go", [target / "client"], [target / "client", "schemas"])
+
+
+def rust_client(source, target):
+    """Only a client of schema registries. It takes minutes to compile, so it takes part on request."""
+    if is_stale(source, target):
+        shutil.copytree(source, target, dirs_exist_ok=True)
+        run(["cargo", "build", "--quiet", "--target-dir", target / "target"], cwd=target)
+        done(source, target)
+    return Client("rust", [], [target / "target" / "debug" / "schemas"])
 
 
 def node_client(source, target):
@@ -116,7 +128,7 @@ def node_client(source, target):
         npm = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--no-package-lock"]
         run(npm, cwd=target)
         done(source, target)
-    return Client("kafkajs", ["node", target / "client.js"])
+    return Client("kafkajs", ["node", target / "client.js"], ["node", target / "schemas.js"])
 
 
 def is_stale(source, target, packages=()):

@@ -81,7 +81,10 @@ const GROUPS: &[(&str, &[&str])] = &[
             "super.users",
         ],
     ),
-    ("HTTP: console, health and metrics", &["http."]),
+    (
+        "HTTP: console, health, metrics, schema registry and REST proxy",
+        &["http.", "rest.proxy.", "schema.registry."],
+    ),
     ("Events and history", &["raudal.events."]),
     ("Quotas", &["controller.quota.", "quota."]),
     (

@@ -15,6 +15,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("replication", &["types"]),
     ("coordinator", &["types", "protocol", "metadata"]),
     ("telemetry", &["types", "metrics", "protocol", "config"]),
+    ("schemas", &[]),
+    ("registry", &["security", "schemas"]),
     // effects
     ("storage", &["types", "metrics", "protocol"]),
     ("net", &["types", "metrics", "protocol", "security"]),
@@ -41,6 +43,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "config",
             "replication",
             "coordinator",
+            "schemas",
+            "registry",
             "telemetry",
             "storage",
             "net",
@@ -64,6 +68,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "web",
         &[
             "types", "metrics", "protocol", "security", "config", "net", "client", "inspect",
+            "schemas", "registry",
         ],
     ),
     // programs
@@ -82,6 +87,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rpc",
             "controller",
             "broker",
+            "registry",
             "web",
         ],
     ),

@@ -61,6 +61,8 @@ const PURE: &[&str] = &[
     "replication",
     "coordinator",
     "telemetry",
+    "schemas",
+    "registry",
 ];
 const EFFECTS: &[&str] = &[
     "std::fs",

@@ -6,6 +6,7 @@ export default {
   timeline: 'Timeline',
   topics: 'Topics',
   groups: 'Groups',
+  schemas: 'Schemas',
   cluster: 'Cluster',
   data: 'Data',
   menu: 'Menu',

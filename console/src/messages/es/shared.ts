@@ -8,6 +8,7 @@ const es: typeof en = {
   timeline: 'Cronología',
   topics: 'Topics',
   groups: 'Grupos',
+  schemas: 'Esquemas',
   cluster: 'Clúster',
   data: 'Datos',
   menu: 'Menú',

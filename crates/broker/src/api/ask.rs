@@ -10,6 +10,7 @@ mod asking;
 mod charts;
 mod events;
 mod lag;
+mod registry;
 
 use std::future::ready;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ fn route(asking: Asking, question: &Question) -> Result<Answering, Refused> {
             ready(charts::answer(&asking, &question))
         }),
         "lag" => call(asking, body, lag::answer),
+        "registry" => registry::answer(asking, body),
         "about" => call(asking, body, |asking, ()| ready(Ok(about::answer(&asking)))),
         ::events::EVENTS => call(asking, body, events::events),
         ::events::HISTORY => call(asking, body, events::history),

@@ -1,23 +1,13 @@
 //! Creates topics on first use, in the background.
 
-use std::sync::Arc;
-
 use config::server::ServerConfig;
-use protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
-};
-use protocol::{ApiKey, Str, frame};
-use rpc::client::ForwardRequest;
-use tracing::{info, warn};
-use types::ErrorCode;
+use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use protocol::{ApiKey, Str};
 
 use super::Ctx;
 use crate::groups::OFFSETS_TOPIC;
-use crate::state::BrokerState;
+use crate::topic_creation::{self, VERSION};
 use crate::transactions::TRANSACTIONS_TOPIC;
-
-/// Version 7 answers with ids; any would do.
-const VERSION: i16 = 7;
 
 /// Sets the creation of these topics going, on behalf of the client that asked for them.
 pub(super) fn start(ctx: &Ctx<'_>, names: Vec<Str>) {
@@ -98,61 +88,14 @@ fn start_internal(ctx: &Ctx<'_>, name: &'static str, num_partitions: i32, segmen
 }
 
 fn begin(ctx: &Ctx<'_>, names: Vec<Str>, by: By, creatable: impl Fn(&Str) -> CreatableTopic) {
-    if names.is_empty() {
-        return;
-    }
-    let names = ctx.state.auto_create.claim(names);
-    if names.is_empty() {
-        return;
-    }
-    let timeout = ctx.state.config.sockets.request_timeout.as_millis();
-    let request = CreateTopicsRequest {
-        topics: names.iter().map(creatable).collect(),
-        timeout_ms: i32::try_from(timeout).unwrap_or(i32::MAX),
-        validate_only: false,
-    };
-    let Ok(body) = frame::encode_body(&request, VERSION) else {
-        ctx.state.auto_create.release(&names);
-        return;
-    };
-    let mut request = super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body);
-    if by == By::Broker {
-        request.principal.clear();
-        request.client_id.clear();
-    }
-    let state = Arc::clone(ctx.state);
-    ctx.state.auto_create.spawn(async move {
-        create(&state, request).await;
-        state.auto_create.release(&names);
-    });
-}
-
-async fn create(state: &BrokerState, request: ForwardRequest) {
-    let timeout = state.config.sockets.request_timeout;
-    let body = match state.controllers.forward(request, timeout).await {
-        Ok(forwarded) => forwarded.body,
-        Err(error) => return warn!(%error, "topics cannot be created on first use"),
-    };
-    match frame::decode_body::<CreateTopicsResponse>(body, VERSION) {
-        Ok(response) => tell(&response),
-        Err(error) => warn!(%error, "topics cannot be created on first use"),
-    }
-}
-
-fn tell(response: &CreateTopicsResponse) {
-    for topic in &response.topics {
-        match ErrorCode::from_wire(topic.error_code) {
-            Some(ErrorCode::None) => info!(topic = %topic.name, "topic created on first use"),
-            // Another broker or client was faster.
-            Some(ErrorCode::TopicAlreadyExists) => {}
-            _ => warn!(
-                topic = %topic.name,
-                error_code = topic.error_code,
-                reason = topic.error_message.as_deref().unwrap_or_default(),
-                "topic cannot be created on first use"
-            ),
+    topic_creation::begin(ctx.state, names, creatable, |body| {
+        let mut request = super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body);
+        if by == By::Broker {
+            request.principal.clear();
+            request.client_id.clear();
         }
-    }
+        request
+    });
 }
 
 #[cfg(test)]

@@ -2,11 +2,13 @@
 //!
 //! Everything happens in the connection's task. The answer is ready at once, except with `acks=all` when
 //! other in-sync replicas have to write first, and for durable topics, which have to be synced. The first records of a
-//! transaction wait for its coordinator before they are appended.
+//! transaction wait for its coordinator before they are appended, and those with a schema that this broker has not seen yet
+//! for the schema registry.
 
 mod failure;
 mod naming;
 mod tickets;
+mod verdicts;
 mod wait;
 
 use std::sync::Arc;
@@ -27,6 +29,7 @@ use crate::partition::{Appended, Partition};
 use failure::Failure;
 use naming::topic_ref;
 use tickets::Tickets;
+use verdicts::Verdicts;
 use wait::Unfinished;
 
 /// Since which version an answer may name the leader.
@@ -35,24 +38,39 @@ const FIRST_VERSION_WITH_HINTS: i16 = 10;
 const FIRST_VERSION_WITH_ZSTD: i16 = 7;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
+    match ctx.state.validator.is_needed() {
+        true => verdicts::get(ctx, request, |ctx, request, verdicts| {
+            admit(ctx, request, Some(verdicts))
+        }),
+        false => admit(ctx, request, None),
+    }
+}
+
+fn admit(ctx: &Ctx<'_>, request: ProduceRequest, verdicts: Option<Verdicts>) -> Reply {
     let Some(id) = request.transactional_id.clone() else {
-        return append(ctx, request, None);
+        return append(ctx, request, None, verdicts);
     };
     if ctx.may(Operation::Write, ResourceKind::TransactionalId, &id) {
         return tickets::get(ctx, id, request, |ctx, request, tickets| {
-            append(ctx, request, Some(tickets))
+            append(ctx, request, Some(tickets), verdicts)
         });
     }
-    append(ctx, request, None)
+    append(ctx, request, None, verdicts)
 }
 
-/// Without tickets no batch may be part of a transaction.
-fn append(ctx: &Ctx<'_>, request: ProduceRequest, tickets: Option<&Tickets>) -> Reply {
+/// Without tickets no batch may be part of a transaction. Without verdicts no topic of this broker validates schemas.
+fn append(
+    ctx: &Ctx<'_>,
+    request: ProduceRequest,
+    tickets: Option<&Tickets>,
+    verdicts: Option<Verdicts>,
+) -> Reply {
     let image = ctx.image();
     let mut produce = Produce {
         ctx,
         acks: request.acks,
         tickets,
+        verdicts,
         is_id_refused: request.transactional_id.is_some()
             && tickets.is_none()
             && tickets::are_needed(&request),
@@ -91,6 +109,7 @@ struct Produce<'a> {
     ctx: &'a Ctx<'a>,
     acks: i16,
     tickets: Option<&'a Tickets>,
+    verdicts: Option<Verdicts>,
     /// It has records of a transaction whose id the client may not use. As in Kafka, no topic is looked at then.
     is_id_refused: bool,
     now_ms: TimestampMs,
@@ -113,7 +132,7 @@ impl Produce<'_> {
             .map(|(partition_place, data)| {
                 let index = data.index;
                 let appended = match permitted {
-                    Ok(()) => self.partition(topic_ref, data),
+                    Ok(()) => self.partition(topic_ref, (place, partition_place), data),
                     Err(code) => Err(code.into()),
                 };
                 match appended {
@@ -133,8 +152,9 @@ impl Produce<'_> {
     }
 
     fn partition(
-        &self,
+        &mut self,
         topic: TopicRef<'_>,
+        place: (usize, usize),
         data: PartitionProduceData,
     ) -> Result<(Arc<Partition>, Appended), Failure> {
         if !(-1..=1).contains(&self.acks) {
@@ -147,6 +167,11 @@ impl Produce<'_> {
         }
         // One piece, as it came: no copy.
         let records = data.records.unwrap_or_default().to_bytes();
+        if let Some(verdicts) = &mut self.verdicts {
+            verdicts
+                .take(place, &partition)
+                .map_err(|why| failure::of_unvalidated(&partition, why))?;
+        }
         let is_zstd_allowed = self.ctx.version() >= FIRST_VERSION_WITH_ZSTD;
         let ticket = self.tickets.map(|it| it.of(&partition)).transpose();
         let ticket = ticket.map_err(|why| failure::of_unadmitted(why, self.ctx.version()))?;

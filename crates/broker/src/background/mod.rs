@@ -5,6 +5,8 @@
 //!  workers        up to 4 per directory, when needed     reads for followers, loading of coordinators
 //!  readers        the same                               reads and searches that clients wait for
 //!  lister         1, started when needed                 `Metadata` responses with thousands of partitions
+//!  registry       1, started when needed                 calls of the schema registry, on the leader of `_schemas`
+//!  validator      up to 2, when needed                   large batches of topics with schema validation
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction

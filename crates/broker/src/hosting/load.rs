@@ -9,8 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::{Entry, read_entries};
-use protocol::records::split_batches;
-use storage::ReadError;
 use tracing::{debug, error, info};
 use types::Offset;
 
@@ -174,32 +172,12 @@ impl<C: Coordinator> Hosted<C> {
         mut act: impl FnMut(Entry<'_>),
     ) -> Result<(), LoadError> {
         let chunk_bytes = usize::try_from(chunk_bytes).unwrap_or(1);
-        let log = self.partition.log();
-        let mut reader = log.lock().reader();
-        let mut offset = reader.log_start_offset();
-        while offset < end_offset {
-            if self.is_over() {
-                return Err(LoadError::Resigned);
-            }
-            let read = match reader.read(offset, chunk_bytes, end_offset, true) {
-                Ok(read) => read,
-                // Compaction or retention was at work: the same offsets, in other files.
-                Err(ReadError::Changed) => {
-                    reader = log.lock().reader();
-                    offset = offset.max(reader.log_start_offset());
-                    continue;
+        self.partition
+            .scan(0..end_offset, chunk_bytes, |batch, from| {
+                if self.is_over() {
+                    return Err(LoadError::Resigned);
                 }
-                Err(error) => return Err(error.into()),
-            };
-            if read.next_offset <= offset {
-                // What is left was compacted away.
-                break;
-            }
-            for batch in split_batches(read.bytes) {
-                read_entries(&batch?, offset, &mut act)?;
-            }
-            offset = read.next_offset;
-        }
-        Ok(())
+                Ok(read_entries(batch, from, &mut act)?)
+            })
     }
 }

@@ -1,12 +1,18 @@
 //! Signs of life: a loop that still turns answers when it is asked.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use metadata::MetadataImage;
+use registry::Call;
+use security::Principal;
 use tokio::sync::Notify;
 
 use super::heartbeat::Pulse;
 use super::stage::Stage;
+use crate::access::Asker;
+use crate::schema_registry;
 use crate::state::BrokerState;
 
 /// The sign of one loop.
@@ -60,6 +66,15 @@ impl Signs {
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
         Arc::clone(&self.state.image())
+    }
+
+    /// What the schema registry replies to this user, in JSON. The caller has checked who the user is. Call it on the
+    /// broker's runtime.
+    ///
+    /// # Cancel safety
+    /// A change may still be made after the future is dropped.
+    pub async fn ask_registry(&self, principal: Principal, host: IpAddr, call: Call) -> Bytes {
+        schema_registry::for_user(&self.state, Asker::new(principal, host), call).await
     }
 
     /// Waits until the loop has turned that tells the controllers of this broker. It waits for no disk, and for no

@@ -60,6 +60,7 @@ impl BrokerState {
             self.groups.shards.release_loads();
         }
         self.groups.on_image(delta);
+        self.peers.forget(delta.brokers.keys());
         self.transactions.on_image(delta);
         self.on_brokers(delta);
         for (topic_id, topic) in removed {
@@ -363,6 +364,10 @@ impl BrokerState {
                 != Some(Value::Boolean(false)),
         };
         let of_broker = self.with_broker_layers(image, of_broker);
-        Arc::new(TopicSettings::new(config, &of_broker))
+        let settings = TopicSettings::new(config, &of_broker);
+        if settings.validates_schemas() {
+            self.validator.on_validating_topic();
+        }
+        Arc::new(settings)
     }
 }

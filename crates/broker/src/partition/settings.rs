@@ -10,7 +10,7 @@ use types::TimestampMs;
 use super::disk_work::SyncRule;
 
 /// The most that a batch may inflate to where records have to be looked at.
-const DECOMPRESSED_BYTES_MAX: usize = 100 * 1024 * 1024;
+pub(crate) const DECOMPRESSED_BYTES_MAX: usize = 100 * 1024 * 1024;
 
 /// A topic's configuration, worked out once per change and shared by its partitions.
 #[derive(Clone, Debug)]
@@ -51,6 +51,11 @@ impl TopicSettings {
             now_ms,
             ..self.rules.clone()
         }
+    }
+
+    /// Whether keys or values have to match schemas of the registry.
+    pub(crate) fn validates_schemas(&self) -> bool {
+        self.config.key_validation.is_some() || self.config.value_validation.is_some()
     }
 
     /// Whether old records may be deleted at all, which a topic that is only compacted refuses.

@@ -37,7 +37,7 @@ pub(super) fn topic_by_id(id: TopicId, index: PartitionIndex) -> AddPartitionsTo
 }
 
 /// Finds what [`topic_by_id`] has named.
-pub(super) fn find_by_id<'i>(
+pub(crate) fn find_by_id<'i>(
     image: &'i MetadataImage,
     id: &str,
 ) -> Result<&'i TopicImage, ErrorCode> {

@@ -120,7 +120,6 @@ impl Admitting {
             true => add_batched(state, request, &find_by_id).await,
             false => {
                 state
-                    .transactions
                     .peers
                     .call(state.broker_epoch(), coordinator, &request, VERSION)
                     .await?

@@ -62,7 +62,7 @@ fn send(
     let request = request(markers);
     let sent = match markers.leader == state.node_id() {
         true => Either::Left(write_requested(state, request)),
-        false => Either::Right(state.transactions.peers.call(
+        false => Either::Right(state.peers.call(
             state.broker_epoch(),
             markers.leader,
             &request,

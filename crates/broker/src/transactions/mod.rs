@@ -15,14 +15,11 @@ mod admit;
 mod deliver;
 mod host;
 mod markers;
-mod peers;
-mod serve;
 mod shards;
 
-pub(crate) use add::{Addition, add_batched, find_by_name};
+pub(crate) use add::{Addition, add_batched, find_by_id, find_by_name};
 pub(crate) use admit::{Admitting, Unadmitted};
 pub(crate) use coordinator::transaction::TRANSACTIONS_TOPIC;
 pub(crate) use deliver::run;
 pub(crate) use markers::{response as markers_response, write_requested};
-pub(crate) use serve::FromBrokers;
 pub(crate) use shards::Transactions;

@@ -11,13 +11,11 @@ use coordinator::transaction::{
     partition_of,
 };
 use metadata::Delta;
-use rpc::transport::Dialler;
 use tokio::sync::oneshot;
 use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex};
 
 use super::host::{Broker, Chores, Client};
-use super::peers::Peers;
 use crate::hosting::{Coordinator, Hosted, LoadError, Shards, Surroundings};
 use crate::producer_ids::ProducerIds;
 
@@ -27,7 +25,6 @@ pub(crate) struct Transactions {
     pub(crate) shards: Shards<Self>,
     pub(super) producer_ids: Arc<ProducerIds>,
     pub(super) chores: Chores,
-    pub(super) peers: Peers,
     pub(super) timed_out: AtomicU64,
     settings: Settings,
     load_buffer_bytes: i32,
@@ -36,12 +33,10 @@ pub(crate) struct Transactions {
 impl Transactions {
     pub(crate) fn new(
         config: &Arc<ServerConfig>,
-        dialler: Dialler,
         broker: Surroundings,
         producer_ids: Arc<ProducerIds>,
     ) -> Arc<Self> {
         Arc::new_cyclic(|me| Self {
-            peers: Peers::new(Arc::clone(config), Arc::clone(&broker.images), dialler),
             shards: Shards::new(me.clone(), broker),
             producer_ids,
             chores: Chores::default(),
@@ -112,7 +107,6 @@ impl Transactions {
 
     /// Another image is shown.
     pub(crate) fn on_image(&self, delta: &Delta) {
-        self.peers.forget(delta.brokers.keys());
         if delta.topics.is_empty() {
             return;
         }

@@ -18,6 +18,8 @@ const SCOPES: [Scope; 4] = [
 /// Keys of a node that are read one by one, and not as part of the grouped settings.
 const READ_BY_NAME: &[&str] = &[
     "advertised.listeners",
+    "rest.proxy.listeners",
+    "schema.registry.listeners",
     "allow.everyone.if.no.acl.found",
     "authorizer.class.name",
     "broker.id",

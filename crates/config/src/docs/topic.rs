@@ -4,6 +4,11 @@
 pub(super) static KEYS: &[(&str, &str)] = &[
     ("cleanup.policy", "What happens to old data: 'delete' removes whole segments by time and size, 'compact' keeps the last record of each key. Both may be listed."),
     ("compression.type", "The codec batches are stored in. 'producer' keeps what the producer chose, which costs the broker nothing."),
+    ("confluent.key.schema.validation", "As confluent.value.schema.validation, for keys."),
+    ("confluent.key.subject.name.strategy", "As confluent.value.subject.name.strategy, for keys."),
+    ("confluent.schema.validation.context.name", "The context of the schema registry in which the ids of validated records are looked up."),
+    ("confluent.value.schema.validation", "Whether a value is refused with INVALID_RECORD unless it names a schema of the topic's subject, and matches it. Null passes."),
+    ("confluent.value.subject.name.strategy", "Which subject a value's schema has to be registered under: TOPIC-value (TopicNameStrategy), the full name of its record (RecordNameStrategy), or TOPIC- and that name (TopicRecordNameStrategy)."),
     ("delete.retention.ms", "How long a compacted topic keeps a tombstone (a record without a value) after the first compaction it took part in. Readers that take longer than this from the start to the end may miss it."),
     ("file.delete.delay.ms", "How long the files of a removed segment stay on disk, so that readers in the middle of them can finish."),
     ("flush.messages", "1 makes the topic durable: nothing is acknowledged before it is synced to disk, on the leader for acks=1, on all in-sync replicas for acks=all. A larger number begins a sync when so many records wait for one; no acknowledgement waits for that."),

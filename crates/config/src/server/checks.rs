@@ -52,7 +52,9 @@ fn was_idle(name: &str) -> bool {
     matches!(
         name,
         "allow.everyone.if.no.acl.found" | "max.connections.per.ip.overrides"
-    ) || table::key(Scope::Broker, name).is_some_and(Key::is_since_level_2)
+    ) || table::key(Scope::Broker, name)
+        .and_then(Key::since_level)
+        .is_some()
 }
 
 /// The results of checking the keys.

@@ -1,17 +1,24 @@
-//! The `http.*` keys: where a node answers HTTP, and what it shows there.
+//! Where a node answers HTTP, and what it shows there: the `http.*` keys, and those of the schema registry and the REST proxy.
 
 use super::addresses::Endpoint;
 use super::listeners::{Listener, Listeners, SecurityProtocol};
 use super::problem::{Problem, Warning};
 use super::read::Reader;
+use crate::tls::HTTP_KEYS;
 
-const LISTENERS: &str = "http.listeners";
+const LISTENERS: &str = HTTP_KEYS[0];
+const REGISTRY: &str = HTTP_KEYS[1];
+const REST_PROXY: &str = HTTP_KEYS[2];
 
-/// The listeners for metrics, health and the console.
+/// The listeners for metrics, health and the console, and for the two services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Http {
     /// Named `HTTP`, or `HTTPS` with the protocol SSL. Empty if the operator wants none.
     pub listeners: Vec<Listener>,
+    /// `schema.registry.listeners`. Empty on a node that is no broker, so that all nodes can have the same keys.
+    pub registry: Vec<Listener>,
+    /// `rest.proxy.listeners`, likewise.
+    pub rest_proxy: Vec<Listener>,
     /// Whether `http.listeners` is set. If not, the node does without a listener whose port is in use.
     pub is_set: bool,
     /// `http.allowed.hosts`, in lower case.
@@ -26,47 +33,87 @@ impl Http {
     /// The port if `http.listeners` is not set.
     pub const DEFAULT_PORT: u16 = 9644;
 
+    /// The listeners of all three keys.
+    pub fn all(&self) -> impl Iterator<Item = &Listener> {
+        self.listeners
+            .iter()
+            .chain(&self.registry)
+            .chain(&self.rest_proxy)
+    }
+
     pub(super) fn read(
         reader: &Reader<'_>,
         others: &Listeners,
         warnings: &mut Vec<Warning>,
     ) -> Result<Self, Problem> {
-        let text = reader.text(LISTENERS);
-        let items: Vec<String> = match text {
-            Some(_) => reader.read(LISTENERS),
-            None => vec![format!("HTTP://127.0.0.1:{}", Self::DEFAULT_PORT)],
+        let kafka = others.broker.iter().chain(&others.controller);
+        let has_logins = kafka
+            .clone()
+            .any(|it| it.protocol != SecurityProtocol::Plaintext);
+        let mut taken: Vec<_> = kafka
+            .map(|it| (it.bind.port, format!("listener {}", it.name)))
+            .collect();
+        let mut read = |key| {
+            let listeners = listeners(reader, key, &taken)?;
+            taken.extend(listeners.iter().map(|it| (it.bind.port, key.to_owned())));
+            warnings.extend(
+                listeners
+                    .iter()
+                    .filter_map(|it| warning(key, it, has_logins)),
+            );
+            Ok(listeners)
         };
-        let kafka = || others.broker.iter().chain(&others.controller);
-        let mut listeners: Vec<Listener> = Vec::new();
-        for item in items.iter().filter(|item| !item.is_empty()) {
-            let listener = parse(item).ok_or_else(|| {
-                let reason = format!("{item} is no address for HTTP");
-                let remedy = "write HTTP://host:port or HTTPS://host:port; without a host it binds every address";
-                Problem::new(LISTENERS, text, reason, remedy)
-            })?;
-            let port = listener.bind.port;
-            let clash = kafka().find(|other| port != 0 && other.bind.port == port);
-            match clash {
-                // A file that is older than this listener keeps its port.
-                Some(_) if text.is_none() => continue,
-                Some(other) => {
-                    let reason = format!("port {port} is that of listener {}", other.name);
-                    return Err(Problem::new(LISTENERS, text, reason, "choose another port"));
-                }
-                None => listeners.push(listener),
-            }
-        }
-        let has_logins = kafka().any(|it| it.protocol != SecurityProtocol::Plaintext);
-        warnings.extend(listeners.iter().filter_map(|it| warning(it, has_logins)));
+        let (registry, rest_proxy) = match others.broker.is_empty() {
+            true => (Vec::new(), Vec::new()),
+            false => (read(REGISTRY)?, read(REST_PROXY)?),
+        };
+        let listeners = read(LISTENERS)?;
         let allowed_hosts: Vec<String> = reader.read("http.allowed.hosts");
         Ok(Self {
             listeners,
-            is_set: text.is_some(),
+            registry,
+            rest_proxy,
+            is_set: reader.text(LISTENERS).is_some(),
             allowed_hosts: allowed_hosts.iter().map(|it| it.to_lowercase()).collect(),
             are_metrics_public: reader.read("http.metrics.public"),
             is_read_only: reader.read("http.read.only"),
         })
     }
+}
+
+/// `taken` are the ports of other keys, each with its owner.
+fn listeners(
+    reader: &Reader<'_>,
+    key: &'static str,
+    taken: &[(u16, String)],
+) -> Result<Vec<Listener>, Problem> {
+    let text = reader.text(key);
+    let items: Vec<String> = match text {
+        Some(_) => reader.read(key),
+        None if key == LISTENERS => vec![format!("HTTP://127.0.0.1:{}", Http::DEFAULT_PORT)],
+        None => Vec::new(),
+    };
+    let mut listeners = Vec::new();
+    for item in items.iter().filter(|item| !item.is_empty()) {
+        let listener = parse(item).ok_or_else(|| {
+            let reason = format!("{item} is no address for HTTP");
+            let remedy = "write HTTP://host:port or HTTPS://host:port; without a host it binds every address";
+            Problem::new(key, text, reason, remedy)
+        })?;
+        match taken
+            .iter()
+            .find(|(port, _)| *port != 0 && *port == listener.bind.port)
+        {
+            // A file that is older than this listener keeps its port.
+            Some(_) if text.is_none() => {}
+            Some((port, owner)) => {
+                let reason = format!("port {port} is that of {owner}");
+                return Err(Problem::new(key, text, reason, "choose another port"));
+            }
+            None => listeners.push(listener),
+        }
+    }
+    Ok(listeners)
 }
 
 fn parse(item: &str) -> Option<Listener> {
@@ -86,11 +133,15 @@ fn parse(item: &str) -> Option<Listener> {
     })
 }
 
-fn warning(listener: &Listener, has_logins: bool) -> Option<Warning> {
+fn warning(key: &'static str, listener: &Listener, has_logins: bool) -> Option<Warning> {
     if listener.protocol.has_tls() || listener.bind.is_loopback() {
         return None;
     }
     let consequence = match has_logins {
+        true if key != LISTENERS => {
+            "it takes no passwords from there, so it refuses them all; use HTTPS"
+        }
+        false if key != LISTENERS => "everyone who connects may do there what kcli may",
         true => {
             "it takes no passwords from there, so it shows them only /healthz/live, /healthz/ready and public metrics; use HTTPS"
         }
@@ -100,7 +151,7 @@ fn warning(listener: &Listener, has_logins: bool) -> Option<Warning> {
         "HTTP on {} is not encrypted, and reachable from other machines; {consequence}",
         listener.bind
     );
-    Some(Warning::new(LISTENERS, message))
+    Some(Warning::new(key, message))
 }
 
 #[cfg(test)]
@@ -152,6 +203,24 @@ mod tests {
             let problems = config(&format!("http.listeners={value}")).expect_err(value);
             assert!(problems.to_string().contains(words), "{problems}");
         }
+    }
+
+    #[test]
+    fn the_services_are_off_until_their_keys_are_set_and_share_no_port() {
+        assert_eq!(config("").expect("valid").http.all().count(), 1);
+        let both = "schema.registry.listeners=http://localhost:8081\nrest.proxy.listeners=HTTP://localhost:808";
+        let http = config(&format!("{both}2")).expect("valid").http;
+        assert_eq!(
+            (http.registry[0].bind.port, http.rest_proxy[0].bind.port),
+            (8081, 8082)
+        );
+        let clash = config(&format!("{both}1"))
+            .expect_err("one port")
+            .to_string();
+        assert!(
+            clash.contains("that of schema.registry.listeners"),
+            "{clash}"
+        );
     }
 
     #[test]

@@ -202,7 +202,7 @@ impl ServerConfig {
                 own.map(|it| (&it.name, it.protocol))
                     .chain(called.map(|(name, protocol)| (name, *protocol)))
             };
-            let of_http = self.http.listeners.iter().filter(|_| is_of_tls);
+            let of_http = self.http.all().filter(|_| is_of_tls);
             let of_brokers = self.listeners.broker.iter().chain(of_http);
             let of_brokers = of_brokers.map(|it| (&it.name, it.protocol));
             let of_nodes = (is_of_tls || is_of_sasl).then(of_nodes);

@@ -1,6 +1,6 @@
 //! Configs that nodes of the former version do not know.
 
-use config::{Invalid, Key, Scope};
+use config::{Invalid, Scope};
 use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
 
@@ -11,17 +11,19 @@ pub(super) fn check<'k>(
     scope: Scope,
     names: impl IntoIterator<Item = &'k str>,
 ) -> Result<(), Invalid> {
-    if RaudalVersion::of(image).knows_keys_since_level_2() {
-        return Ok(());
-    }
-    let mut new = names.into_iter().filter(|name| {
-        let key = config::key(scope, name);
-        key.is_some_and(Key::is_since_level_2)
-    });
-    match new.next() {
-        Some(name) => Err(Invalid::Conflict(format!(
-            "{name} can be set once the cluster is at version 2 of raudal.version; upgrade all nodes, then run: \
-             kcli cluster upgrade"
+    let version = RaudalVersion::of(image);
+    let mut keys = names
+        .into_iter()
+        .filter_map(|name| config::key(scope, name));
+    match keys.find(|key| {
+        key.since_level()
+            .is_some_and(|level| !version.knows_keys_since(level))
+    }) {
+        Some(key) => Err(Invalid::Conflict(format!(
+            "{} can be set once the cluster is at version {} of raudal.version; upgrade all nodes, then run: \
+             kcli cluster upgrade",
+            key.name(),
+            key.since_level().unwrap_or_default()
         ))),
         None => Ok(()),
     }

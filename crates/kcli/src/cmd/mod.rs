@@ -19,6 +19,7 @@ pub(crate) mod perf;
 pub(crate) mod produce;
 pub(crate) mod quorum;
 pub(crate) mod quota;
+pub(crate) mod registry;
 pub(crate) mod security;
 pub(crate) mod token;
 pub(crate) mod topic;

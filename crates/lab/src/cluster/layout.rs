@@ -28,6 +28,8 @@ pub struct Layout {
     pub has_racks: bool,
     /// Whether each node has a port of its own for HTTP.
     pub has_http: bool,
+    /// Whether each node has a schema registry.
+    pub has_registry: bool,
     /// Brokers with their data on separate file systems of these sizes. Needs root.
     pub small_disks: Vec<(i32, u64)>,
     /// Further keys of `server.properties` for all nodes. The last value of a key counts.
@@ -42,6 +44,7 @@ impl Default for Layout {
             is_proxied: false,
             has_racks: false,
             has_http: false,
+            has_registry: false,
             small_disks: Vec::new(),
             properties: PROPERTIES
                 .map(|(key, value)| (key.to_owned(), value.to_owned()))

@@ -39,6 +39,12 @@ pub struct Node {
     /// The port for metrics, health and the console, if the node has one of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_port: Option<u16>,
+    /// The port of its schema registry, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registry_port: Option<u16>,
+    /// The port of its REST proxy, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest_proxy_port: Option<u16>,
     /// Its `server.properties`.
     pub config: PathBuf,
     /// Its log file.
@@ -64,6 +70,8 @@ impl Node {
             controller_port,
             internal_port: None,
             http_port: None,
+            registry_port: None,
+            rest_proxy_port: None,
             config: home.join("server.properties"),
             log: home.join("server.log"),
             process: None,
@@ -85,7 +93,29 @@ impl Node {
     /// The address of its console, as `http.listeners` and browsers take it.
     #[must_use]
     pub fn console(&self) -> Option<String> {
-        self.http_port.map(|port| format!("http://{HOST}:{port}"))
+        self.http_port.map(url)
+    }
+
+    /// The address of its schema registry.
+    #[must_use]
+    pub fn registry(&self) -> Option<String> {
+        self.registry_port.map(url)
+    }
+
+    /// The address of its REST proxy.
+    #[must_use]
+    pub fn rest_proxy(&self) -> Option<String> {
+        self.rest_proxy_port.map(url)
+    }
+
+    /// The keys of `server.properties` that switch these two on.
+    pub fn service_keys(&self) -> impl Iterator<Item = (String, String)> + use<> {
+        let keys = [
+            ("schema.registry.listeners", self.registry()),
+            ("rest.proxy.listeners", self.rest_proxy()),
+        ];
+        keys.into_iter()
+            .filter_map(|(key, url)| Some((key.to_owned(), url?)))
     }
 
     /// Writes the node's `server.properties`.
@@ -199,7 +229,13 @@ impl Node {
     /// The node's ports that another program uses.
     #[must_use]
     pub fn taken_ports(&self) -> Vec<u16> {
-        let all = [self.port, self.controller_port, self.internal_port];
+        let all = [
+            self.port,
+            self.controller_port,
+            self.internal_port,
+            self.registry_port,
+            self.rest_proxy_port,
+        ];
         let all = all.into_iter().flatten();
         all.filter(|port| is_taken(*port)).collect()
     }
@@ -242,6 +278,10 @@ fn cannot_run(target: &Target, why: io::Error) -> Error {
         program: target.program().to_owned(),
         why,
     }
+}
+
+fn url(port: u16) -> String {
+    format!("http://{HOST}:{port}")
 }
 
 #[cfg(test)]

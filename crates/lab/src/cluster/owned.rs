@@ -112,6 +112,7 @@ impl Cluster {
         let controller = reserve(role.is_voter());
         let internal = reserve(role.is_broker() && self.layout.is_proxied);
         let http_port = reserve(self.layout.has_http);
+        let registry_port = reserve(self.layout.has_registry);
         let mut advertise = |plane, port| match self.layout.is_proxied {
             true => self.proxy.add_gate(id, plane, port),
             false => port,
@@ -121,6 +122,7 @@ impl Cluster {
         let home = self.folder.path().join(format!("node-{id}"));
         let node = Node {
             http_port,
+            registry_port,
             ..Node::new(id, role, client, controller, &home)
         };
         let mut data = node.data();
@@ -190,6 +192,13 @@ impl Cluster {
     pub fn http_address(&self, id: i32) -> std::net::SocketAddr {
         let port = self.nodes[&id].node.http_port;
         crate::ports::loopback(port.expect("a layout with HTTP"))
+    }
+
+    /// The address of a node's schema registry, if the layout has them.
+    #[must_use]
+    pub fn registry_address(&self, id: i32) -> Option<std::net::SocketAddr> {
+        let port = self.nodes.get(&id)?.node.registry_port?;
+        Some((std::net::Ipv4Addr::LOCALHOST, port).into())
     }
 
     /// An admin client of this cluster.

@@ -31,6 +31,7 @@ pub(super) fn properties(node: &Node, voters: &str, extra: &[(String, String)]) 
         pairs.push((between_brokers, "PLAINTEXT".to_owned()));
     }
     pairs.extend(node.console().map(|it| ("http.listeners".to_owned(), it)));
+    pairs.extend(node.service_keys());
     for (key, value) in extra {
         match pairs.iter_mut().find(|(known, _)| known == key) {
             Some(pair) => pair.1.clone_from(value),

@@ -7,7 +7,6 @@
 )]
 
 mod brokers;
-mod changes;
 mod charts;
 mod cluster;
 mod config;
@@ -18,6 +17,7 @@ mod partitions;
 mod quorum;
 mod records;
 mod session;
+mod subjects;
 mod topics;
 mod unreached;
 
@@ -60,6 +60,8 @@ pub fn routes() -> OpenApiRouter<App> {
         .routes(routes!(charts::charts))
         .routes(routes!(charts::group_lag))
         .routes(routes!(partitions::partitions))
+        .routes(routes!(subjects::subjects))
+        .routes(routes!(subjects::subject))
         .merge(topics::routes())
         .merge(records::routes())
         .merge(groups::routes())

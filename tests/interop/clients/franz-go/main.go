@@ -71,6 +71,10 @@ func (o Outcomes) set(topic string, err error) {
 }
 
 func main() {
+	if os.Args[1] == "schemas" {
+		schemas(os.Args[2], os.Args[3])
+		return
+	}
 	var request Request
 	in := bufio.NewReader(os.Stdin)
 	line, _ := in.ReadBytes('\n')

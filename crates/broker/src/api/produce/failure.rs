@@ -9,6 +9,7 @@ use types::{ErrorCode, Offset};
 
 use crate::partition::{AppendFailure, Partition};
 use crate::transactions::Unadmitted;
+use crate::validation::Unvalidated;
 
 /// Since which version an answer may explain itself (KIP-467).
 const FIRST_VERSION_WITH_MESSAGES: i16 = 8;
@@ -86,6 +87,33 @@ pub(super) fn of_unadmitted(why: Unadmitted, version: i16) -> Failure {
     Failure {
         message: message.map(str::to_owned),
         ..code.into()
+    }
+}
+
+/// The code for records that have not passed the topic's schema validation. A registry that does not answer counts as too
+/// few replicas, like a coordinator.
+pub(super) fn of_unvalidated(partition: &Partition, why: Unvalidated) -> Failure {
+    let (index, message) = match why {
+        Unvalidated::NotLeader => return ErrorCode::NotLeaderOrFollower.into(),
+        Unvalidated::Corrupt => return ErrorCode::CorruptMessage.into(),
+        Unvalidated::Unanswered => {
+            return Failure {
+                message: Some("The schema registry does not answer.".to_owned()),
+                ..ErrorCode::NotEnoughReplicas.into()
+            };
+        }
+        Unvalidated::Record(index, message) => (index, message),
+    };
+    debug!(partition = %partition.topic_partition(), index, reason = ?message, "records refused");
+    partition.traffic().on_produce();
+    partition.traffic().on_failed_produce(0);
+    Failure {
+        record_errors: vec![BatchIndexAndErrorMessage {
+            batch_index: index,
+            batch_index_error_message: Some(message.as_str().into()),
+        }],
+        message: Some(format!("Record {index} of the batch is refused. {message}")),
+        ..Failure::at(ErrorCode::InvalidRecord, partition.log_start_offset())
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) fn get(
     ctx: &Ctx<'_>,
     id: Str,
     request: ProduceRequest,
-    append: fn(&Ctx<'_>, ProduceRequest, &Tickets) -> Reply,
+    append: impl FnOnce(&Ctx<'_>, ProduceRequest, &Tickets) -> Reply + Send + 'static,
 ) -> Reply {
     let batches = transactional_batches(ctx, &request);
     let producer_of = |(_, header): &(_, BatchHeader)| {

@@ -13,6 +13,9 @@ const FIRST_CONTROLLER_ID: i32 = 101;
 const CONTROLLER_PORTS_ABOVE: u16 = 100;
 /// The first node's port for HTTP is the base port plus this. With Kafka's usual port it is the server's default.
 const HTTP_PORTS_ABOVE: u16 = 300;
+/// Where clients expect a schema registry. With another base port it is this much above that.
+const REGISTRY_PORT: u16 = 8081;
+const SERVICE_PORTS_ABOVE: u16 = 350;
 /// The largest number of nodes on one machine.
 const NODES_MAX: u8 = 50;
 const REPLICAS_MAX: usize = 3;
@@ -84,6 +87,24 @@ pub(super) fn add_http_ports(nodes: &mut [Node], base_port: u16) {
     };
     for (node, port) in nodes.iter_mut().zip(first..u16::MAX) {
         node.http_port = Some(port);
+    }
+}
+
+/// Gives each broker a schema registry, a REST proxy or both: with Kafka's usual port 8081 and 8082, then ten more for each.
+pub(super) fn add_services(
+    nodes: &mut [Node],
+    base_port: u16,
+    has_registry: bool,
+    has_rest_proxy: bool,
+) {
+    let (first, step) = match base_port {
+        client::DEFAULT_PORT => (REGISTRY_PORT, 10),
+        other => (other.saturating_add(SERVICE_PORTS_ABOVE), 2),
+    };
+    let brokers = nodes.iter_mut().filter(|node| node.role.is_broker());
+    for (node, port) in brokers.zip((first..u16::MAX).step_by(step)) {
+        node.registry_port = has_registry.then_some(port);
+        node.rest_proxy_port = has_rest_proxy.then_some(port + 1);
     }
 }
 

@@ -39,13 +39,14 @@ pub(super) fn write(cluster: &mut SavedCluster, extra: &[(String, String)]) -> R
 
 fn member(node: &Node) -> Member {
     let ports = node.port.zip(node.internal_port);
+    let console = node.console().map(|it| ("http.listeners".to_owned(), it));
     Member {
         id: node.id,
         host: HOST.to_owned(),
         bind: HOST,
         broker: ports.map(|(clients, internal)| BrokerPorts { clients, internal }),
         controller: node.controller_port,
-        http: node.console(),
+        http: console.into_iter().chain(node.service_keys()).collect(),
         install_dir: node.home().display().to_string(),
         data_dir: node.data().display().to_string(),
     }

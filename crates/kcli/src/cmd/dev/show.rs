@@ -47,6 +47,8 @@ pub(super) fn print(cluster: &SavedCluster, context: &Context) -> Result {
         })
         .number("PID", "pid", |node| fact(pid(node)))
         .json_only("httpUrl", |node| fact(node.console()))
+        .json_only("registryUrl", |node| fact(node.registry()))
+        .json_only("restProxyUrl", |node| fact(node.rest_proxy()))
         .json_only("config", |node| fact(&node.config))
         .text("LOG", "log", |node| {
             fact(&node.log).shown(Cell::file_in(&cluster.dir, &node.log))
@@ -62,10 +64,22 @@ pub(super) fn print(cluster: &SavedCluster, context: &Context) -> Result {
         ("bootstrap", Cell::from(cluster.bootstrap())),
         ("folder", Cell::from(cluster.dir.display().to_string())),
     ];
-    let brokers = cluster.nodes.iter().filter(|node| node.role.is_broker());
-    let consoles: Vec<String> = brokers.filter_map(Node::console).collect();
-    if !consoles.is_empty() {
-        facts.push(("console", Cell::from(consoles.join("  "))));
+    let brokers = || cluster.nodes.iter().filter(|node| node.role.is_broker());
+    for (label, urls) in [
+        (
+            "console",
+            brokers().filter_map(Node::console).collect::<Vec<_>>(),
+        ),
+        (
+            "schema registry",
+            brokers().filter_map(Node::registry).collect(),
+        ),
+        (
+            "REST proxy",
+            brokers().filter_map(Node::rest_proxy).collect(),
+        ),
+    ] {
+        facts.extend((!urls.is_empty()).then(|| (label, Cell::from(urls.join("  ")))));
     }
     if let Some(admin) = &cluster.admin {
         facts.push(("administrator", Cell::from(admin.display().to_string())));

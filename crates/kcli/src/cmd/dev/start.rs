@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use lab::cluster::{Life, Node, SavedCluster};
 
-use super::layout::{add_http_ports, plan, replicas};
+use super::layout::{add_http_ports, add_services, plan, replicas};
 use super::place::{Place, dir_of};
 use super::{binary, health, secure, show};
 use crate::context::Context;
@@ -32,6 +32,12 @@ pub(crate) struct Start {
     /// Clients log in, nodes show certificates, and rules say who may do what, as `kcli security init` sets it up
     #[arg(long)]
     secure: bool,
+    /// Each broker is a schema registry, the first on port 8081
+    #[arg(long)]
+    registry: bool,
+    /// Each broker takes and hands out records over HTTP, the first on port 8082
+    #[arg(long)]
+    rest_proxy: bool,
     /// The server's binary, if it is neither beside kcli nor on the PATH. A cluster that is there already uses it from the
     /// next start of each node
     #[arg(long, value_name = "FILE")]
@@ -100,6 +106,8 @@ impl Start {
             || self.controllers.is_some_and(|wanted| wanted != apart)
             || (self.base_port != client::DEFAULT_PORT && Some(self.base_port) != first_port)
             || !self.configs.is_empty()
+            || (self.registry && count(|node| node.registry_port.is_some()) == 0)
+            || (self.rest_proxy && count(|node| node.rest_proxy_port.is_some()) == 0)
             || (self.secure && cluster.admin.is_none());
         if !is_other {
             return Ok(());
@@ -128,6 +136,7 @@ impl Start {
         if !self.configs.iter().any(|(key, _)| key == "http.listeners") {
             add_http_ports(&mut nodes, self.base_port);
         }
+        add_services(&mut nodes, self.base_port, self.registry, self.rest_proxy);
         let binary = binary::find(self.raudal.as_deref())?;
         SavedCluster::check_ports(&nodes)?;
         let replicas = replicas(&nodes).to_string();

@@ -17,8 +17,8 @@ pub(crate) struct Member {
     pub(crate) broker: Option<BrokerPorts>,
     /// Its port as a controller.
     pub(crate) controller: Option<u16>,
-    /// Its `http.listeners`, unless that is the default.
-    pub(crate) http: Option<String>,
+    /// Its keys for HTTP, unless they have their defaults.
+    pub(crate) http: Vec<(String, String)>,
     /// Where it will have its certificates.
     pub(crate) install_dir: String,
     /// Where it will have its data.
@@ -121,8 +121,9 @@ delegation.token.secret.key={token_secret}
                 .map_or_else(String::new, |it| advertised(node, it)),
             http = node
                 .http
-                .as_ref()
-                .map_or_else(String::new, |it| format!("http.listeners={it}\n")),
+                .iter()
+                .map(|(key, value)| format!("{key}={value}\n"))
+                .collect::<String>(),
             voters = voters.collect::<Vec<_>>().join(","),
             dir = node.install_dir,
             logins = node.broker.map_or_else(String::new, |_| self.logins()),
@@ -202,7 +203,7 @@ mod tests {
                 internal: 9094,
             }),
             controller: Some(9093),
-            http: None,
+            http: Vec::new(),
             install_dir: "/etc/raudal".to_owned(),
             data_dir: "/var/lib/raudal".to_owned(),
         }

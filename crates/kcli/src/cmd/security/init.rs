@@ -99,7 +99,7 @@ impl Init {
                 internal: 9094,
             }),
             controller: Some(9093),
-            http: None,
+            http: Vec::new(),
             install_dir: self.install_dir.clone(),
             data_dir: self.data_dir.clone(),
         });

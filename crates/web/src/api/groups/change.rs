@@ -16,8 +16,8 @@ use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 use utoipa::ToSchema;
 
 use super::find;
-use crate::api::changes::{carry_out, only, refuse_if_all_failed};
 use crate::api::group_name::{GroupName, GroupNameParams};
+use crate::changes::{carry_out, only, refuse_if_all_failed};
 use crate::{ApiError, App, Result, Viewer};
 
 /// Where a group is to go on.

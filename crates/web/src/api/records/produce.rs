@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 
 use super::payload::{Payload, at_most};
 use super::seats::Seats;
-use crate::api::changes::{CHANGE_WITHIN, carry_out, refuse_if_all_failed};
+use crate::changes::{CHANGE_WITHIN, carry_out, refuse_if_all_failed};
 use crate::records::{offsets, size_bytes};
 use crate::{ApiError, App, Result, Viewer};
 

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 use utoipa::ToSchema;
 
 use super::detail::{configs, resource};
-use crate::api::changes::{carry_out, only};
+use crate::changes::{carry_out, only};
 use crate::{Result, Viewer};
 
 const SHOWN_WITHIN: Duration = Duration::from_secs(1);

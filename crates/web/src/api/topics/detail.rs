@@ -14,8 +14,8 @@ use types::TopicPartition as Key;
 use utoipa::ToSchema;
 
 use super::list::{Logs, TopicFacts, min_isr_of, state};
-use crate::api::changes::only;
 use crate::api::{Config, Unreached};
+use crate::changes::only;
 use crate::{Result, Viewer};
 
 /// All about a topic.

@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 
 use super::detail::configs;
 use super::list::{CLEANUP_POLICY, value};
-use crate::api::changes::{carry_out, refuse_if_all_failed};
+use crate::changes::{carry_out, refuse_if_all_failed};
 use crate::{ApiError, Result, Viewer};
 
 /// Which records are to go.

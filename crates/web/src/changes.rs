@@ -11,7 +11,7 @@ use crate::{ApiError, Result, Viewer};
 
 /// Longer than a page waits for a look: a change waits for disks and replicas, and its result is unknown if it is
 /// given up.
-pub(super) const CHANGE_WITHIN: Duration = Duration::from_secs(10);
+pub(crate) const CHANGE_WITHIN: Duration = Duration::from_secs(10);
 
 /// Changes at once; others wait. Their connections count against the limits of the node's own address.
 static SEATS: Semaphore = Semaphore::const_new(8);
@@ -21,7 +21,7 @@ static SEATS: Semaphore = Semaphore::const_new(8);
 ///
 /// # Errors
 /// The change is refused, or has no result in time.
-pub(super) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
+pub(crate) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
     viewer: &Viewer,
     change: impl FnOnce(Admin) -> F,
 ) -> Result<T> {
@@ -51,7 +51,7 @@ pub(super) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
 }
 
 /// The result of a request about one thing.
-pub(super) fn only<T>(
+pub(crate) fn only<T>(
     results: impl IntoIterator<Item = (String, client::Result<T>)>,
 ) -> client::Result<T> {
     let first = results.into_iter().next().map(|(_, result)| result);
@@ -64,7 +64,7 @@ pub(super) fn only<T>(
 }
 
 /// The error of a change that was refused for every partition, as it is for a user who may not make it.
-pub(super) fn refuse_if_all_failed<'a, T: 'a>(
+pub(crate) fn refuse_if_all_failed<'a, T: 'a>(
     results: impl IntoIterator<Item = &'a client::Result<T>>,
 ) -> Result<()> {
     let errors: Option<Vec<_>> = results.into_iter().map(|it| it.as_ref().err()).collect();

@@ -1,4 +1,4 @@
-//! Serves what other brokers ask about transactions.
+//! Serves what other brokers ask about transactions and schemas.
 
 use std::sync::Arc;
 
@@ -7,9 +7,9 @@ use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
 use protocol::{ApiKey, Message, frame};
 use rpc::requests::{Handler, Request, Response, Token};
 
-use super::add::{add_batched, find_by_id};
-use super::markers::write_requested;
+use crate::schema_registry;
 use crate::state::BrokerState;
+use crate::transactions::{add_batched, find_by_id, write_requested};
 
 /// The requests of brokers, which have shown this broker's token: no rule about clients applies to them.
 #[derive(Debug)]
@@ -31,6 +31,9 @@ impl Handler for FromBrokers {
             Some(ApiKey::WriteTxnMarkers) => serve(request, |it: WriteTxnMarkersRequest| {
                 write_requested(state, it)
             }),
+            None if request.api_key == schema_registry::API_KEY => {
+                Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
+            }
             _ => Box::pin(std::future::ready(None)),
         }
     }

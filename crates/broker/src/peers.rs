@@ -1,12 +1,13 @@
-//! Kafka's requests to other brokers, over one stream to each.
+//! Requests to other brokers, about transactions and schemas, over one stream to each.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use config::server::ServerConfig;
 use parking_lot::Mutex;
 use protocol::{Request, frame};
-use rpc::requests::{self, Caller, Origin, Token};
+use rpc::requests::{self, Caller, Failed, Origin, Token};
 use rpc::transport::Dialler;
 use tracing::debug;
 use types::{BrokerEpoch, NodeId};
@@ -16,7 +17,7 @@ use crate::peer_address::address_of;
 
 /// The streams to other brokers. Shared; locked for a lookup.
 #[derive(Debug)]
-pub(super) struct Peers {
+pub(crate) struct Peers {
     config: Arc<ServerConfig>,
     images: Arc<Images>,
     dialler: Dialler,
@@ -31,7 +32,7 @@ struct Peer {
 }
 
 impl Peers {
-    pub(super) fn new(config: Arc<ServerConfig>, images: Arc<Images>, dialler: Dialler) -> Self {
+    pub(crate) fn new(config: Arc<ServerConfig>, images: Arc<Images>, dialler: Dialler) -> Self {
         Self {
             config,
             images,
@@ -45,21 +46,25 @@ impl Peers {
     ///
     /// # Cancel safety
     /// A request that has not left yet is dropped with the future.
-    pub(super) fn call<R: Request>(
+    pub(crate) fn call<R: Request>(
         &self,
         own_epoch: BrokerEpoch,
         node: NodeId,
         request: &R,
         version: i16,
     ) -> impl Future<Output = Option<R::Response>> + Send + use<R> {
-        let api_key = R::KEY.to_wire();
-        let call = frame::encode_body(request, version).ok().and_then(|body| {
-            let caller = self.caller(own_epoch, node)?;
-            Some(caller.call(requests::Request {
-                api_key,
-                version,
-                body,
-            }))
+        let body = frame::encode_body(request, version).ok();
+        let call = body.and_then(|body| {
+            let api_key = R::KEY.to_wire();
+            self.call_raw(
+                own_epoch,
+                node,
+                requests::Request {
+                    api_key,
+                    version,
+                    body,
+                },
+            )
         });
         async move {
             let body = call?.await.inspect_err(|failure| {
@@ -67,6 +72,16 @@ impl Peers {
             });
             frame::decode_body(body.ok()?, version).ok()
         }
+    }
+
+    /// The same for a body that is encoded already. `None`: that broker has no address.
+    pub(crate) fn call_raw(
+        &self,
+        own_epoch: BrokerEpoch,
+        node: NodeId,
+        request: requests::Request,
+    ) -> Option<impl Future<Output = Result<Bytes, Failed>> + Send + use<>> {
+        Some(self.caller(own_epoch, node)?.call(request))
     }
 
     fn caller(&self, own_epoch: BrokerEpoch, node: NodeId) -> Option<Caller> {
@@ -98,7 +113,7 @@ impl Peers {
     }
 
     /// These brokers have changed: the streams to former processes end, and the calls on them fail at once.
-    pub(super) fn forget<'a>(&self, changed: impl Iterator<Item = &'a NodeId>) {
+    pub(crate) fn forget<'a>(&self, changed: impl Iterator<Item = &'a NodeId>) {
         let image = self.images.newest();
         let mut peers = self.by_node.lock();
         for node in changed {

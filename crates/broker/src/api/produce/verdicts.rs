@@ -1,0 +1,90 @@
+//! Topics with schema validation have their batches checked before anything of the request is appended.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use net::server::Reply;
+use protocol::messages::produce::ProduceRequest;
+use schemas::Budget;
+use security::acl::{Operation, ResourceKind};
+
+use super::naming::topic_ref;
+use crate::api::{Ctx, lookup};
+use crate::partition::Partition;
+use crate::validation::{self, INLINE_STEPS, Sent, Unvalidated};
+
+/// A topic's place in the request, and a partition's within that.
+type Place = (usize, usize);
+
+/// What has come of the batches that were checked.
+#[derive(Debug, Default)]
+pub(super) struct Verdicts(BTreeMap<Place, Result<(), Unvalidated>>);
+
+impl Verdicts {
+    /// Whether the batch at that place may be appended.
+    pub(super) fn take(&mut self, place: Place, partition: &Partition) -> Result<(), Unvalidated> {
+        // This broker did not lead the partition when the request came, or did not know of its validation. The producer retries.
+        let unchecked = || match partition.settings().validates_schemas() {
+            true => Err(Unvalidated::NotLeader),
+            false => Ok(()),
+        };
+        self.0.remove(&place).unwrap_or_else(unchecked)
+    }
+}
+
+/// Calls `go_on` with the verdicts: at once for small batches of known schemas, else when other threads have them.
+pub(super) fn get(
+    ctx: &Ctx<'_>,
+    request: ProduceRequest,
+    go_on: fn(&Ctx<'_>, ProduceRequest, Verdicts) -> Reply,
+) -> Reply {
+    let (mut verdicts, mut open) = (Verdicts::default(), Vec::new());
+    let mut budget = Budget::new(INLINE_STEPS);
+    for (place, sent) in validated_batches(ctx, &request) {
+        match validation::at_once(ctx.state, &sent, &mut budget) {
+            Some(verdict) => drop(verdicts.0.insert(place, verdict)),
+            None => open.push((place, sent)),
+        }
+    }
+    if open.is_empty() {
+        return go_on(ctx, request, verdicts);
+    }
+    let state = Arc::clone(ctx.state);
+    let checked = async move {
+        let mut is_answering = true;
+        for (place, sent) in open {
+            let verdict = validation::in_full(&state, sent, &mut is_answering).await;
+            verdicts.0.insert(place, verdict);
+        }
+        verdicts
+    };
+    ctx.defer(checked, move |ctx, verdicts| go_on(ctx, request, verdicts))
+}
+
+/// Those that the client may write here. What is wrong with the others is found when they are appended.
+fn validated_batches(ctx: &Ctx<'_>, request: &ProduceRequest) -> Vec<(Place, Sent)> {
+    let (mut batches, image) = (Vec::new(), ctx.image());
+    for (topic_place, topic) in request.topic_data.iter().enumerate() {
+        let topic_ref = topic_ref(ctx.version(), &topic.name, topic.topic_id);
+        for (place, data) in topic.partition_data.iter().enumerate() {
+            let Ok(partition) = lookup::find(ctx.state, &image, topic_ref, data.index) else {
+                continue;
+            };
+            let (settings, topic) = (partition.settings(), &partition.topic_partition().topic);
+            if settings.validates_schemas()
+                && partition.led_since().is_some()
+                && ctx
+                    .guard(&image)
+                    .may(Operation::Write, ResourceKind::Topic, topic)
+            {
+                let sent = Sent {
+                    topic: Arc::clone(topic),
+                    settings: Arc::clone(&settings),
+                    records: data.records.clone().unwrap_or_default().to_bytes(),
+                };
+                batches.push(((topic_place, place), sent));
+            }
+        }
+    }
+    batches
+}

@@ -1,0 +1,44 @@
+//! Reads a log for the broker itself: coordinators and the schema registry replay theirs.
+
+use std::ops::Range;
+
+use protocol::records::{Batch, BatchError, split_batches};
+use storage::ReadError;
+use types::Offset;
+
+use super::Partition;
+
+impl Partition {
+    /// Reads what the log has of these offsets, `chunk_bytes` at a time, and gives `act` each batch with the offset from
+    /// which on its records are new. It may wait for the disk.
+    pub(crate) fn scan<E: From<ReadError> + From<BatchError>>(
+        &self,
+        offsets: Range<Offset>,
+        chunk_bytes: usize,
+        mut act: impl FnMut(&Batch, Offset) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let mut reader = self.log.lock().reader();
+        let mut offset = offsets.start.max(reader.log_start_offset());
+        while offset < offsets.end {
+            let read = match reader.read(offset, chunk_bytes, offsets.end, true) {
+                Ok(read) => read,
+                // Compaction or retention was at work: the same offsets, in other files.
+                Err(ReadError::Changed) => {
+                    reader = self.log.lock().reader();
+                    offset = offset.max(reader.log_start_offset());
+                    continue;
+                }
+                Err(error) => return Err(error.into()),
+            };
+            if read.next_offset <= offset {
+                // What is left was compacted away.
+                break;
+            }
+            for batch in split_batches(read.bytes) {
+                act(&batch?, offset)?;
+            }
+            offset = read.next_offset;
+        }
+        Ok(())
+    }
+}

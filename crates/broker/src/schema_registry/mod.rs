@@ -1,0 +1,18 @@
+//! The schema registry in a cluster. The leader of `_schemas` hosts it, and every other broker hands its calls on.
+//!
+//! ```text
+//!  HTTP, kcli, validation ─► route ── another broker leads ──► rpc::requests ─┐
+//!                              └────────────► lead ◄──────────────────────────┘
+//!                                              └─► thread: replay, registry::decide, append ─► high watermark ─► reply
+//! ```
+//!
+//! So all brokers give the same answer, and a schema is known to all of them as soon as its id is.
+
+mod host;
+mod lead;
+mod question;
+mod route;
+mod topic;
+
+pub(crate) use host::SchemaHost;
+pub(crate) use route::{API_KEY, for_broker, for_user, for_validation};

@@ -1,0 +1,37 @@
+//! A call with its user, and the encoded replies that brokers give themselves.
+
+use std::fmt::Display;
+use std::net::IpAddr;
+
+use bytes::Bytes;
+use protocol::ask::ANSWER_BYTES_MAX;
+use registry::{Call, Reply};
+use serde::{Deserialize, Serialize};
+
+/// It travels between brokers as JSON.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Question {
+    /// The principal and the host; `None` for a broker that validates records.
+    pub(super) user: Option<(String, IpAddr)>,
+    pub(super) call: Call,
+}
+
+/// Why a broker has no reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Unanswered {
+    /// Nothing was written.
+    NotNow,
+    /// Records were written, and may be committed or not.
+    InDoubt,
+}
+
+pub(super) fn encode(reply: &Reply) -> Bytes {
+    match serde_json::to_vec(reply) {
+        Ok(json) if json.len() <= ANSWER_BYTES_MAX => json.into(),
+        _ => refusal(422, "The answer is too large: use offset and limit"),
+    }
+}
+
+pub(super) fn refusal(code: u16, message: impl Display) -> Bytes {
+    encode(&Reply::error(code, message))
+}

@@ -1,0 +1,122 @@
+//! Takes a call to the leader of `_schemas`, again and again while there is none.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use metadata::feature::{RaudalVersion, SCHEMAS_NEED};
+use registry::{Call, TOPIC};
+use rpc::requests::{Failed, Request};
+use tokio::time::{Instant, sleep, timeout_at};
+use types::NodeId;
+
+use super::question::{Question, Unanswered, refusal};
+use super::{lead, topic};
+use crate::access::Asker;
+use crate::state::BrokerState;
+
+/// Between brokers. It is in no table of Kafka's keys.
+pub(crate) const API_KEY: i16 = 32_001;
+/// Longer than it takes to replace a leader that hangs, and shorter than clients of registries wait.
+const USER_WAITS: Duration = Duration::from_secs(14);
+/// After this a leader that is not sure of its state tells what it has.
+const PATIENCE: Duration = Duration::from_secs(1);
+const RETRY_AFTER: Duration = Duration::from_millis(50);
+
+/// The reply to a user, in JSON. The first call creates the topic.
+pub(crate) async fn for_user(state: &Arc<BrokerState>, asker: Asker, call: Call) -> Bytes {
+    if !RaudalVersion::of(&state.image()).has_schemas() {
+        return refusal(50001, SCHEMAS_NEED);
+    }
+    let (principal, host) = asker.named();
+    let user = Some((principal.to_string(), host));
+    let reply = ask(state, Question { user, call }, USER_WAITS).await;
+    let late = format_args!("{TOPIC} has no leader that answers; a change may still take effect");
+    reply.unwrap_or_else(|| refusal(50002, late))
+}
+
+/// The reply to a broker that validates records; `None` if there is none in time.
+pub(crate) async fn for_validation(
+    state: &Arc<BrokerState>,
+    call: Call,
+    within: Duration,
+) -> Option<Bytes> {
+    if state.image().topic(TOPIC).is_none() {
+        return Some(refusal(40403, "There is no schema registry"));
+    }
+    ask(state, Question { user: None, call }, within).await
+}
+
+/// The answer to a broker that has handed a call on: a reply, nothing if it may try again, or `None`.
+pub(crate) async fn for_broker(state: Arc<BrokerState>, body: Bytes) -> Option<Bytes> {
+    let (question, is_patient) = serde_json::from_slice(&body).ok()?;
+    let answering = lead::answer(&state, question, is_patient);
+    match timeout_at(Instant::now() + USER_WAITS, answering)
+        .await
+        .ok()?
+    {
+        Ok(reply) => Some(reply),
+        Err(Unanswered::NotNow) => Some(Bytes::new()),
+        Err(Unanswered::InDoubt) => None,
+    }
+}
+
+async fn ask(state: &Arc<BrokerState>, question: Question, within: Duration) -> Option<Bytes> {
+    let (question, start) = (Arc::new(question), Instant::now());
+    let asking = async {
+        loop {
+            let is_patient = start.elapsed() < PATIENCE;
+            let answer = match leader(state) {
+                Some(node) if node == state.node_id() => {
+                    lead::answer(state, Arc::clone(&question), is_patient).await
+                }
+                Some(node) => hand_on(state, node, &question, is_patient).await,
+                None => {
+                    topic::create(state);
+                    Err(Unanswered::NotNow)
+                }
+            };
+            match answer {
+                Ok(reply) => return Some(reply),
+                // Done twice, it would delete another version than the first time, if it names the latest one.
+                Err(Unanswered::InDoubt) if question.call.method == "DELETE" => return None,
+                Err(_) => sleep(RETRY_AFTER).await,
+            }
+        }
+    };
+    timeout_at(start + within, asking).await.ok()?
+}
+
+fn leader(state: &BrokerState) -> Option<NodeId> {
+    let image = state.image();
+    image.partition(image.topic(TOPIC)?.id(), 0)?.leader
+}
+
+async fn hand_on(
+    state: &BrokerState,
+    node: NodeId,
+    question: &Question,
+    is_patient: bool,
+) -> Result<Bytes, Unanswered> {
+    let body = serde_json::to_vec(&(question, is_patient)).map_err(|_never| Unanswered::NotNow)?;
+    let request = Request {
+        api_key: API_KEY,
+        version: 0,
+        body: body.into(),
+    };
+    let call = state.peers.call_raw(state.broker_epoch(), node, request);
+    // A broker that hangs does not close its connections.
+    let replaced = async {
+        let mut images = state.images.offsets();
+        while leader(state) == Some(node) && images.changed().await.is_ok() {}
+    };
+    tokio::select! {
+        biased;
+        answer = call.ok_or(Unanswered::NotNow)? => match answer {
+            Ok(reply) if !reply.is_empty() => Ok(reply),
+            Err(Failed::Broke(_) | Failed::NotServed) => Err(Unanswered::InDoubt),
+            Ok(_) | Err(_) => Err(Unanswered::NotNow),
+        },
+        () = replaced => Err(Unanswered::InDoubt),
+    }
+}

@@ -1,0 +1,223 @@
+//! Checks the records of one batch against the schemas that it is given.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use config::topic::SubjectStrategy;
+use protocol::records::{Batch, BatchError, Record, RecordIter};
+use schemas::wire::{self, KEY_HEADER, Payload, SchemaId, VALUE_HEADER};
+use schemas::{Budget, Error};
+
+use super::validator::Known;
+use crate::partition::TopicSettings;
+
+/// A producer's batch for a topic with validation.
+#[derive(Clone, Debug)]
+pub(crate) struct Sent {
+    pub(crate) topic: Arc<str>,
+    pub(crate) settings: Arc<TopicSettings>,
+    pub(crate) records: Bytes,
+}
+
+/// Why a batch is not appended.
+#[derive(Debug)]
+pub(crate) enum Unvalidated {
+    /// The record at this place in the batch is refused, for this reason. Later ones were not looked at.
+    Record(i32, String),
+    /// It was damaged on its way.
+    Corrupt,
+    /// The registry does not answer.
+    Unanswered,
+    /// It has not been checked.
+    NotLeader,
+}
+
+/// Why a record has not passed.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// It does not match.
+    Invalid,
+    /// By what this broker knows its schema is not one of the subject.
+    Unregistered,
+    /// The budget, or the room for decompression, was not enough.
+    TooCostly,
+}
+
+/// The first record that has not passed.
+#[derive(Debug)]
+pub(super) struct Stop {
+    pub(super) cause: Cause,
+    index: i32,
+    reason: String,
+}
+
+/// The keys or the values of a batch.
+struct Side {
+    name: &'static str,
+    strategy: SubjectStrategy,
+    /// The schema of the record before, which most often is that of the next.
+    last: Option<(SchemaId, Arc<Known>)>,
+}
+
+impl Sent {
+    pub(super) fn context(&self) -> &str {
+        self.settings
+            .config
+            .validation_context
+            .as_deref()
+            .unwrap_or_default()
+    }
+
+    /// The ids that its records name, in their order and `count_max` at most.
+    pub(super) fn ids(&self, bytes_max: usize, count_max: usize) -> Vec<SchemaId> {
+        let (mut seen, sides) = (HashSet::new(), self.sides());
+        let records = self.read(bytes_max).into_iter().flatten().flatten();
+        let ids = records.flat_map(|record| {
+            let of = |side: &Option<Side>| Some(side.as_ref()?.of(&record)??.0);
+            sides.each_ref().map(of)
+        });
+        ids.flatten()
+            .filter(|id| seen.insert(*id))
+            .take(count_max)
+            .collect()
+    }
+
+    /// Checks all records, decompressed into `bytes_max` at most.
+    pub(super) fn check(
+        &self,
+        known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
+        bytes_max: usize,
+        budget: &mut Budget,
+    ) -> Result<(), Stop> {
+        let unread = |error: BatchError| Stop {
+            cause: Cause::TooCostly,
+            index: 0,
+            reason: format!("The records cannot be read: {error}."),
+        };
+        let mut sides = self.sides();
+        for (index, record) in (0..).zip(self.read(bytes_max).map_err(unread)?) {
+            let record = record.map_err(unread)?;
+            for side in sides.iter_mut().flatten() {
+                side.check(&self.topic, &record, known, budget)
+                    .map_err(|(cause, reason)| Stop {
+                        cause,
+                        index,
+                        reason: format!("Its {} {reason}.", side.name),
+                    })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The verdict after a check whose result counts.
+    pub(super) fn refuse(&self, stop: Stop) -> Unvalidated {
+        match Batch::parse(&self.records).and_then(|it| it.check_crc()) {
+            Ok(()) => Unvalidated::Record(stop.index, stop.reason),
+            Err(_) => Unvalidated::Corrupt,
+        }
+    }
+
+    fn read(&self, bytes_max: usize) -> Result<RecordIter, BatchError> {
+        Batch::parse(&self.records)?.records(bytes_max)
+    }
+
+    fn sides(&self) -> [Option<Side>; 2] {
+        let config = &self.settings.config;
+        let side = |name, strategy: Option<_>| {
+            Some(Side {
+                name,
+                strategy: strategy?,
+                last: None,
+            })
+        };
+        [
+            side("key", config.key_validation),
+            side("value", config.value_validation),
+        ]
+    }
+}
+
+impl Side {
+    /// `None` for null, `Some(None)` for bytes that name no schema.
+    fn of<'r>(&self, record: &'r Record) -> Option<Option<(SchemaId, Payload<'r>)>> {
+        let (bytes, header) = match self.name {
+            "key" => (&record.key, KEY_HEADER),
+            _ => (&record.value, VALUE_HEADER),
+        };
+        let header = record.headers.iter().rfind(|it| &*it.key == header);
+        Some(wire::split(
+            bytes.as_deref()?,
+            header.and_then(|it| it.value.as_deref()),
+        ))
+    }
+
+    fn check(
+        &mut self,
+        topic: &str,
+        record: &Record,
+        known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
+        budget: &mut Budget,
+    ) -> Result<(), (Cause, String)> {
+        let spent = budget.spend(2 + record.headers.len());
+        spent.map_err(|error| (Cause::TooCostly, format!("is not checked: {error}")))?;
+        let Some(named) = self.of(record) else {
+            return Ok(());
+        };
+        let no_id = "names no schema: the topic takes only records that a schema registry's serializer has written";
+        let (id, payload) = named.ok_or_else(|| (Cause::Invalid, no_id.to_owned()))?;
+        // With the other strategies the subject depends on the message that the record names.
+        let last = self
+            .last
+            .take()
+            .filter(|(last, _)| *last == id && self.strategy == SubjectStrategy::Topic);
+        let known = match last {
+            Some((_, known)) => known,
+            None => self
+                .registered(topic, id, payload, known)
+                .map_err(|reason| (Cause::Unregistered, reason))?,
+        };
+        let checked = known
+            .schema
+            .as_ref()
+            .map_or(Ok(()), |it| it.check(payload, budget));
+        self.last = Some((id, known));
+        checked.map_err(|error| {
+            let cause = if error == Error::TooCostly {
+                Cause::TooCostly
+            } else {
+                Cause::Invalid
+            };
+            (cause, format!("does not match schema {id}: {error}"))
+        })
+    }
+
+    fn registered(
+        &self,
+        topic: &str,
+        id: SchemaId,
+        payload: Payload<'_>,
+        known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
+    ) -> Result<Arc<Known>, String> {
+        let known = known(id)
+            .ok_or_else(|| format!("names schema {id}, which the registry does not have"))?;
+        let record_name = || {
+            known
+                .schema
+                .as_ref()
+                .and_then(|it| it.record_name(payload))
+                .unwrap_or_default()
+        };
+        let subject = match self.strategy {
+            SubjectStrategy::Topic => format!("{topic}-{}", self.name),
+            SubjectStrategy::Record => record_name(),
+            SubjectStrategy::TopicRecord => format!("{topic}-{}", record_name()),
+        };
+        match known.bundle.subjects.contains(&subject) {
+            true => Ok(known),
+            false => Err(format!(
+                "names schema {id}, which is no version of the subject {subject:.300}"
+            )),
+        }
+    }
+}

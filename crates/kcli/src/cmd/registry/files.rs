@@ -1,0 +1,119 @@
+//! A schema in a file, with its type and its references.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
+use serde_json::{Value, json};
+
+use crate::failure::{Failure, Result};
+use crate::text_file::{self, NotUnicode};
+
+/// The largest schema in UTF-16.
+const FILE_BYTES_MAX: u64 = 2_000_000;
+
+/// A subject, and a schema for it.
+#[derive(Debug, Args)]
+pub(crate) struct SchemaFile {
+    /// The subject; that of a topic's values is TOPIC-value
+    pub(super) subject: String,
+    /// The schema's file, or - for standard input
+    file: PathBuf,
+    /// The schema's type, if it cannot be told from the file
+    #[arg(long, value_name = "TYPE", ignore_case = true)]
+    r#type: Option<Type>,
+    /// What the schema calls another one, and where that is; as often as needed. Without a version it is the latest
+    #[arg(long = "reference", value_name = "NAME=SUBJECT[@VERSION]", value_parser = reference)]
+    references: Vec<Value>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Type {
+    Avro,
+    Json,
+    Protobuf,
+    Xml,
+}
+
+impl SchemaFile {
+    /// The body of a request with this schema.
+    pub(super) fn body(&self) -> Result<Value> {
+        let text = read(&self.file)
+            .map_err(|reason| Failure::usage(format!("{}: {reason}", self.file.display())))?;
+        let kind = self.r#type.unwrap_or_else(|| guess(&self.file, &text));
+        Ok(
+            json!({ "schemaType": format!("{kind:?}").to_uppercase(), "schema": text, "references": self.references }),
+        )
+    }
+}
+
+fn read(path: &Path) -> Result<String, String> {
+    let mut bytes = Vec::new();
+    let read = match path == Path::new("-") {
+        true => std::io::stdin()
+            .take(FILE_BYTES_MAX)
+            .read_to_end(&mut bytes),
+        false => {
+            text_file::open(path).and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes))
+        }
+    };
+    if read.map_err(|error| error.to_string())? as u64 == FILE_BYTES_MAX {
+        return Err("a schema has less than 1,000,000 bytes".to_owned());
+    }
+    let text = text_file::decode(&bytes, NotUnicode::Refuse)?;
+    // The registry would take an empty schema for the latest one.
+    Some(text)
+        .filter(|it| !it.trim().is_empty())
+        .ok_or_else(|| "it is empty".to_owned())
+}
+
+/// By the file's ending, else by its text. Files of Avro and of JSON Schema may both end with `.json`.
+fn guess(path: &Path, text: &str) -> Type {
+    let ending = path.extension().unwrap_or_default().to_ascii_lowercase();
+    let json = serde_json::from_str::<Value>(text).unwrap_or_default();
+    let is_avro = !json.is_object()
+        || ["record", "enum", "fixed", "map"]
+            .iter()
+            .any(|it| json["type"] == *it);
+    match (ending.to_str(), text.trim_start().chars().next()) {
+        (Some("avsc"), _) => Type::Avro,
+        (Some("proto"), _) => Type::Protobuf,
+        (Some("xsd"), _) | (_, Some('<')) => Type::Xml,
+        (_, Some('{' | '[' | '"')) if is_avro => Type::Avro,
+        (_, Some('{')) => Type::Json,
+        _ => Type::Protobuf,
+    }
+}
+
+fn reference(text: &str) -> Result<Value, String> {
+    let (name, rest) = text
+        .rsplit_once('=')
+        .ok_or("write NAME=SUBJECT, or NAME=SUBJECT@VERSION")?;
+    let numbered = rest
+        .rsplit_once('@')
+        .and_then(|(subject, number)| Some((subject, number.parse::<i32>().ok()?)));
+    let (subject, version) = numbered.unwrap_or((rest, -1));
+    Ok(json!({ "name": name, "subject": subject, "version": version }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_type_is_told_from_the_ending_or_the_text() {
+        for (name, text, expected) in [
+            ("a.AVSC", r#"{"type":"string"}"#, Type::Avro),
+            ("a.json", r#"{"type":"record"}"#, Type::Avro),
+            ("a.json", r#"{"type":"object"}"#, Type::Json),
+            ("-", "\n<xs:schema/>", Type::Xml),
+            (
+                "a.txt",
+                "// A comment.\nsyntax = \"proto3\";",
+                Type::Protobuf,
+            ),
+        ] {
+            assert_eq!(guess(Path::new(name), text), expected, "{name}: {text}");
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! `kcli registry schema`.
+
+use clap::{Args, Subcommand};
+use inspect::schema_text::{LineChange, differences, of_version, readable};
+use serde_json::{Value, json};
+
+use super::ask::Registry;
+use super::files::SchemaFile;
+use crate::context::Context;
+use crate::failure::{Failure, Result};
+use crate::output::{Facts, Page, Report, fact};
+
+/// Unchanged lines that are shown around a difference.
+const CONTEXT_LINES: usize = 3;
+
+/// Verbs on schemas.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Make a schema the next version of a subject, unless the subject has it
+    #[command(
+        after_help = "Examples:\n  kcli registry schema register ciudades-value ciudad.avsc\n  \
+                            kcli registry schema register pedidos-value pedido.proto --reference cliente.proto=cliente"
+    )]
+    Register(Register),
+    /// Print a schema
+    Get(Get),
+    /// Would a subject take this schema? Exit code 1 and the reasons if not
+    Check(SchemaFile),
+    /// Show how two versions of a subject differ
+    Diff(Diff),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Register {
+    #[command(flatten)]
+    schema: SchemaFile,
+    /// Sort what has no order, so that schemas that differ only in that get one id
+    #[arg(long)]
+    normalize: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Get {
+    /// The subject
+    #[arg(required_unless_present = "id", conflicts_with = "id")]
+    subject: Option<String>,
+    /// The version
+    #[arg(default_value = "latest")]
+    version: String,
+    /// The schema with this id instead, as records name it
+    #[arg(long)]
+    id: Option<i32>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Diff {
+    /// The subject
+    subject: String,
+    /// The older version [default: the one before the newer]
+    from: Option<i64>,
+    /// The newer version [default: the latest]
+    to: Option<i64>,
+}
+
+pub(super) async fn run(command: Command, context: &Context) -> Result {
+    let report = match command {
+        Command::Register(register) if context.is_dry_run => {
+            check(&register.schema, context).await?
+        }
+        Command::Register(wanted) => register(&wanted, context).await?,
+        Command::Get(wanted) => get(wanted, &Registry::find(context).await?).await?,
+        Command::Check(schema) => check(&schema, context).await?,
+        Command::Diff(wanted) => diff(&wanted, &Registry::find(context).await?).await?,
+    };
+    context.output.print(&report)
+}
+
+async fn register(wanted: &Register, context: &Context) -> Result<Report> {
+    let (body, registry) = (wanted.schema.body()?, Registry::find(context).await?);
+    let path = ["subjects", &wanted.schema.subject, "versions"];
+    let registered = registry
+        .call("POST", &path, &[("normalize", wanted.normalize)], &body)
+        .await;
+    let version = match registered {
+        Err(failure) if failure.message.contains("is incompatible with") => {
+            return Err(verdict(&registry, &wanted.schema.subject, &body)
+                .await
+                .err()
+                .unwrap_or(failure));
+        }
+        registered => registered?,
+    };
+    let facts = Facts::default()
+        .with("subject", "subject", fact(&version["subject"]))
+        .with("version", "version", fact(&version["version"]))
+        .with("id", "id", fact(&version["id"]))
+        .with("type", "schemaType", fact(&body["schemaType"]));
+    let (json, shown) = facts.into_parts();
+    Ok(Report::new(&json, Page::default().facts(shown)))
+}
+
+async fn check(schema: &SchemaFile, context: &Context) -> Result<Report> {
+    let body = schema.body()?;
+    verdict(&Registry::find(context).await?, &schema.subject, &body).await?;
+    Ok(Report::new(
+        &json!({ "isCompatible": true }),
+        format!("{} would take it\n", schema.subject),
+    ))
+}
+
+/// Fails with a hint for each reason why the subject would not take the schema.
+async fn verdict(registry: &Registry, subject: &str, body: &Value) -> Result {
+    let path = ["compatibility", "subjects", subject, "versions"];
+    let verdict = registry
+        .call("POST", &path, &[("verbose", true)], body)
+        .await?;
+    if verdict["is_compatible"] == true {
+        return Ok(());
+    }
+    let messages = verdict["messages"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str);
+    let plain = |message: &str| {
+        let message = message
+            .split_once("description:'")
+            .map_or(message, |(_, rest)| rest);
+        message
+            .trim_start_matches('{')
+            .trim_end_matches('}')
+            .trim_end_matches('\'')
+            .replacen(": '", ": ", 1)
+    };
+    Err(messages.map(plain).fold(
+        Failure::failed(format!("{subject} does not take this schema")),
+        Failure::hint,
+    ))
+}
+
+async fn get(wanted: Get, registry: &Registry) -> Result<Report> {
+    let shown = match (wanted.id, wanted.subject) {
+        (Some(id), _) => {
+            registry
+                .get(&["schemas", "ids", &id.to_string()], &[])
+                .await?
+        }
+        (None, subject) => {
+            let path = [
+                "subjects",
+                &subject.unwrap_or_default(),
+                "versions",
+                &wanted.version,
+            ];
+            registry.get(&path, &[]).await?
+        }
+    };
+    Ok(Report::new(
+        &shown,
+        harmless(&readable(shown["schema"].as_str().unwrap_or_default())),
+    ))
+}
+
+async fn diff(wanted: &Diff, registry: &Registry) -> Result<Report> {
+    let subject = wanted.subject.as_str();
+    let numbers = registry
+        .get(&["subjects", subject, "versions"], &[])
+        .await?;
+    let numbers = || {
+        numbers
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_i64)
+    };
+    let to = wanted.to.or(numbers().max()).unwrap_or_default();
+    let from = wanted.from.or(numbers().filter(|it| *it < to).max());
+    let from =
+        from.ok_or_else(|| Failure::failed(format!("{subject} has no version before {to}")))?;
+    let text = async |number: i64| {
+        let path = ["subjects", subject, "versions", &number.to_string()];
+        registry
+            .get(&path, &[("deleted", true)])
+            .await
+            .map(|it| of_version(&it))
+    };
+    let lines = differences(&text(from).await?, &text(to).await?);
+    let (mut shown, mut is_skipping) = (format!("--- version {from}\n+++ version {to}\n"), false);
+    for (index, line) in lines.iter().enumerate() {
+        let mut around = lines[index.saturating_sub(CONTEXT_LINES)..]
+            .iter()
+            .take(index.min(CONTEXT_LINES) + CONTEXT_LINES + 1);
+        let was_skipping = std::mem::replace(
+            &mut is_skipping,
+            around.all(|it| it.change == LineChange::Same),
+        );
+        shown.extend(match line.change {
+            _ if is_skipping => ["", "", if was_skipping { "" } else { "...\n" }],
+            LineChange::Same => ["  ", &line.text, "\n"],
+            LineChange::Removed => ["- ", &line.text, "\n"],
+            LineChange::Added => ["+ ", &line.text, "\n"],
+        });
+    }
+    Ok(Report::new(
+        &json!({ "subject": subject, "from": from, "to": to, "lines": lines }),
+        harmless(&shown),
+    ))
+}
+
+/// Without characters that a terminal would act on.
+fn harmless(text: &str) -> String {
+    text.replace(
+        |it: char| it.is_control() && !['\n', '\t'].contains(&it),
+        "\u{fffd}",
+    )
+}

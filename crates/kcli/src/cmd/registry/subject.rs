@@ -1,0 +1,140 @@
+//! `kcli registry subject`.
+
+use clap::{Args, Subcommand};
+use serde_json::Value;
+
+use super::ask::Registry;
+use crate::context::Context;
+use crate::failure::Result;
+use crate::items::{self, Item};
+use crate::output::{Rows, fact};
+
+/// Verbs on subjects.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// List subjects, each with its latest version
+    #[command(visible_alias = "ls")]
+    List {
+        /// Also those that were deleted softly
+        #[arg(long)]
+        deleted: bool,
+    },
+    /// List the versions of a subject
+    Describe {
+        /// The subject
+        subject: String,
+    },
+    /// Delete subjects, or one version. Softly unless --permanent: records that name their ids stay readable
+    #[command(visible_alias = "rm")]
+    Delete(Delete),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Delete {
+    /// Their names
+    #[arg(required = true, value_name = "SUBJECT")]
+    subjects: Vec<String>,
+    /// Only this version
+    #[arg(long, value_name = "N")]
+    version: Option<i32>,
+    /// For good, after a soft deletion: records that name their ids can never be read again
+    #[arg(long)]
+    permanent: bool,
+}
+
+pub(super) async fn run(command: Command, context: &Context) -> Result {
+    let registry = Registry::find(context).await?;
+    let rows = Rows::new(|it: &Value| it["subject"].as_str().unwrap_or_default().to_owned())
+        .text("SUBJECT", "subject", |it| fact(&it["subject"]))
+        .number("VERSION", "version", |it| fact(&it["version"]))
+        .number("ID", "id", |it| fact(&it["id"]))
+        .text("TYPE", "schemaType", |it| {
+            fact(it["schemaType"].as_str().unwrap_or("AVRO"))
+        })
+        .text("STATE", "state", |it| {
+            fact(if it["deleted"] == true {
+                "deleted"
+            } else {
+                "active"
+            })
+        });
+    let report = match command {
+        Command::Delete(wanted) => return delete(&wanted, &registry, context).await,
+        Command::List { deleted } => {
+            let all = registry
+                .get(&["v1", "summaries"], &[("deleted", deleted)])
+                .await?;
+            let rows = rows.text("COMPATIBILITY", "compatibility", |it| {
+                fact(&it["compatibility"])
+            });
+            rows.report(all.as_array().map_or(&[], Vec::as_slice))
+        }
+        Command::Describe { subject } => {
+            let (flags, mut versions) = ([("deleted", true)], Vec::new());
+            let numbers = registry
+                .get(&["subjects", &subject, "versions"], &flags)
+                .await?;
+            for number in numbers.as_array().into_iter().flatten() {
+                versions.push(
+                    registry
+                        .get(
+                            &["subjects", &subject, "versions", &number.to_string()],
+                            &flags,
+                        )
+                        .await?,
+                );
+            }
+            rows.wide("GUID", "guid", |it| fact(&it["guid"]))
+                .report(&versions)
+        }
+    };
+    context.output.print(&report)
+}
+
+async fn delete(wanted: &Delete, registry: &Registry, context: &Context) -> Result {
+    let number = wanted.version.map(|it| it.to_string());
+    if !context.is_dry_run {
+        let which = number
+            .as_ref()
+            .map_or_else(String::new, |it| format!("version {it} of "));
+        let how = if wanted.permanent { " for good" } else { "" };
+        context
+            .confirm(&format!(
+                "delete {which}{}{how}",
+                wanted.subjects.join(", ")
+            ))
+            .await?;
+    }
+    let mut items = Vec::new();
+    for subject in &wanted.subjects {
+        let mut path = vec!["subjects", subject, "versions"];
+        path.extend(number.as_deref());
+        let outcome = match context.is_dry_run {
+            true => registry
+                .get(&path, &[("deleted", wanted.permanent)])
+                .await
+                .map(|_| "would be deleted"),
+            false => {
+                let path = if number.is_some() {
+                    &path[..]
+                } else {
+                    &path[..2]
+                };
+                let deleted = registry
+                    .call(
+                        "DELETE",
+                        path,
+                        &[("permanent", wanted.permanent)],
+                        &Value::Null,
+                    )
+                    .await;
+                deleted.map(|_| "deleted")
+            }
+        };
+        items.push(outcome.map_or_else(
+            |failure| Item::failed(subject, failure),
+            |done| Item::done(subject, done),
+        ));
+    }
+    items::finish(context, "SUBJECT", &items)
+}

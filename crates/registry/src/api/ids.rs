@@ -1,0 +1,155 @@
+//! Finds a schema by the id or GUID that a record names.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use security::acl::Operation;
+use serde_json::{Value, json};
+
+use super::references::{dependencies, formatted};
+use super::request::{Request, Routed, no_route};
+use crate::content::RuleSet;
+use crate::state::Version;
+use crate::{Bundle, Reply, subject};
+
+pub(super) fn by_id(request: &mut Request<'_>, id: &str, rest: &[&str]) -> Routed {
+    let number = id.parse().ok().ok_or_else(no_route)?;
+    let versions = readable(request, id, with_id(request, number))?;
+    let with_deleted = request.call.is_set("deleted");
+    let listed = versions.iter().filter(|it| with_deleted || !it.is_deleted);
+    let listed = listed.filter(|it| request.may_read(it));
+    match rest {
+        [] => {
+            let mut shown = schema_of(request, versions[0])?;
+            if request.call.is_set("fetchMaxId") {
+                let context = request.state.contexts.get(versions[0].context());
+                shown["maxId"] = json!(context.map(|it| it.highest_id));
+            }
+            Ok(Reply::json(shown))
+        }
+        ["schema"] => Ok(Reply::text(
+            formatted(request, versions[0])?["schema"]
+                .as_str()
+                .unwrap_or_default(),
+        )),
+        ["subjects"] => {
+            let subjects: BTreeSet<_> = listed.map(|it| &it.subject).collect();
+            Ok(Reply::json(request.call.page(subjects)))
+        }
+        ["versions"] => {
+            let places = listed.map(|it| json!({ "subject": it.subject, "version": it.number }));
+            Ok(Reply::json(request.call.page(places)))
+        }
+        _ => Err(no_route()),
+    }
+}
+
+pub(super) fn by_guid(request: &mut Request<'_>, guid: &str, rest: &[&str]) -> Routed {
+    let versions = readable(request, guid, with_guid(request, guid))?;
+    match rest {
+        [] => schema_of(request, versions[0]).map(Reply::json),
+        ["ids"] => {
+            let ids: BTreeSet<_> = versions.iter().map(|it| (it.context(), it.id)).collect();
+            let ids = ids
+                .iter()
+                .map(|(context, id)| json!({ "context": context, "id": id }));
+            Ok(Reply::json(ids.collect::<Value>()))
+        }
+        _ => Err(no_route()),
+    }
+}
+
+pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
+    let found = id.parse().map_or_else(
+        |_| with_guid(request, id),
+        |number| with_id(request, number),
+    );
+    let versions = readable(request, id, found)?;
+    let live = versions
+        .iter()
+        .filter(|it| !it.is_deleted && request.may(Operation::Describe, &it.subject));
+    let live: BTreeSet<&str> = live.map(|it| &*it.subject).collect();
+    let associations = request
+        .state
+        .associations
+        .keys()
+        .filter(|it| live.contains(&*it.subject));
+    let associated = associations.map(|it| format!("{}-{}", it.resource_name, it.association_type));
+    let own = live
+        .iter()
+        .map(|it| subject::split(it))
+        .filter(|(context, _)| *context == request.context);
+    let content = &versions[0].stored.content;
+    let dependencies = dependencies(request.state, content, versions[0].context())?;
+    Ok(Reply::json(Bundle {
+        schema_type: content.type_name().to_owned(),
+        schema: Arc::clone(&content.schema),
+        dependencies: dependencies
+            .into_iter()
+            .map(|it| (it.name, it.text))
+            .collect(),
+        subjects: own
+            .map(|(_, name)| name.to_owned())
+            .chain(associated)
+            .collect(),
+        is_encoded: content
+            .rule_set
+            .as_ref()
+            .is_some_and(RuleSet::encodes_payloads),
+    }))
+}
+
+/// The versions of an id. The parameter `subject` tells its context: the one that it names, or one in which it has this id.
+fn with_id<'a>(request: &Request<'a>, id: i32) -> Vec<&'a Version> {
+    let state = request.state;
+    let subject = request.subject(request.call.value("subject").unwrap_or_default());
+    let (context, name) = subject::split(&subject);
+    let has_it = |context: &str| {
+        state
+            .versions(&subject::join(context, name))
+            .any(|it| it.id == id)
+    };
+    let context = match context {
+        subject::DEFAULT_CONTEXT if !name.is_empty() && !has_it(context) => state
+            .contexts
+            .keys()
+            .find(|it| has_it(it))
+            .map_or(context, String::as_str),
+        _ => context,
+    };
+    state.with_id(context, id).collect()
+}
+
+fn with_guid<'a>(request: &Request<'a>, guid: &str) -> Vec<&'a Version> {
+    let Ok(guid) = u128::from_str_radix(&guid.replace('-', ""), 16) else {
+        return Vec::new();
+    };
+    let contexts = request.state.contexts.keys();
+    contexts
+        .flat_map(|it| request.state.with_guid(it, guid))
+        .collect()
+}
+
+/// The same versions, at least one, with one that the user may read in front.
+fn readable<'a>(
+    request: &Request<'a>,
+    id: &str,
+    mut versions: Vec<&'a Version>,
+) -> Routed<Vec<&'a Version>> {
+    if versions.is_empty() {
+        return Err(Reply::error(40403, format_args!("Schema {id} not found")));
+    }
+    let first = versions.iter().position(|it| request.may_read(it));
+    let refusal = "This needs the permission Describe on a topic that has this schema";
+    versions[..=first.ok_or_else(|| Reply::error(40301, refusal))?].rotate_right(1);
+    Ok(versions)
+}
+
+/// What is the same for all versions of an id.
+fn schema_of(request: &mut Request<'_>, version: &Version) -> Routed<Value> {
+    let mut shown = formatted(request, version)?;
+    if let Value::Object(fields) = &mut shown {
+        fields.retain(|name, _| !["subject", "version", "id", "deleted"].contains(&name.as_str()));
+    }
+    Ok(shown)
+}

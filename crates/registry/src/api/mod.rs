@@ -1,0 +1,107 @@
+//! The routes of the HTTP API, one file for each group of them.
+
+mod associations;
+mod compatibility;
+mod delete;
+mod ids;
+mod references;
+mod register;
+mod request;
+mod settings;
+mod subjects;
+
+use schemas::Format;
+use security::acl::Guard;
+use serde_json::json;
+
+use self::request::{Request, Routed};
+use crate::{Call, Record, Reply, State, subject};
+
+/// Of a key and its value. Mirrors and other registries have Kafka's default limit of 1,048,588 bytes for a batch.
+const RECORD_BYTES_MAX: usize = 1_000_000;
+/// The leader keeps the state in memory.
+const STATE_BYTES_MAX: usize = 256 << 20;
+
+/// What follows from a call.
+#[derive(Debug)]
+pub struct Decision {
+    /// To be sent once the records are committed.
+    pub reply: Reply,
+    /// To be appended as one batch.
+    pub records: Vec<Record>,
+}
+
+/// Decides about a call of a user who may do what the guard says.
+#[must_use]
+pub fn decide(state: &State, call: &Call, guard: Guard<'_>) -> Decision {
+    let path: Vec<&str> = call.path.iter().map(String::as_str).collect();
+    // Clients that know no contexts get one by their base address.
+    let (context, path) = match &path[..] {
+        ["contexts", context, rest @ ..] if !rest.is_empty() => (*context, rest),
+        whole => (subject::DEFAULT_CONTEXT, whole),
+    };
+    let mut request = Request::new(state, call, guard, subject::context_named(context));
+    let routed = route(&mut request, path).and_then(|reply| {
+        check_size(state, call, &request.records)?;
+        Ok(reply)
+    });
+    let (reply, records) = match routed {
+        Ok(reply) => (reply, request.records),
+        Err(refusal) => (refusal, Vec::new()),
+    };
+    Decision { reply, records }
+}
+
+fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
+    let method = request.call.method.as_str();
+    match (method, path) {
+        ("GET" | "POST", []) => Ok(Reply::json(json!({}))),
+        ("GET", ["subjects"]) => Ok(subjects::list(request)),
+        ("POST", ["subjects", name]) => register::look_up(request, name),
+        ("DELETE", ["subjects", name]) => delete::subject(request, name),
+        ("GET", ["subjects", name, "metadata"]) => subjects::with_metadata(request, name),
+        ("GET", ["subjects", name, "versions"]) => subjects::versions(request, name),
+        ("POST", ["subjects", name, "versions"]) => register::register(request, name),
+        ("GET", ["subjects", name, "versions", number, rest @ ..]) => {
+            subjects::version(request, name, number, rest)
+        }
+        ("DELETE", ["subjects", name, "versions", number]) => {
+            delete::version(request, name, number)
+        }
+        ("POST", ["compatibility", "subjects", name, "versions", number @ ..])
+            if number.len() < 2 =>
+        {
+            register::test(request, name, number.first().copied())
+        }
+        ("GET", ["schemas"]) => subjects::schemas(request),
+        ("GET", ["schemas", "types"]) => Ok(Reply::json(Format::ALL.map(Format::name))),
+        ("GET", ["schemas", "ids", id, rest @ ..]) => ids::by_id(request, id, rest),
+        ("GET", ["schemas", "guids", guid, rest @ ..]) => ids::by_guid(request, guid, rest),
+        ("GET", ["v1", "summaries"]) => Ok(subjects::summaries(request)),
+        ("GET", ["v1", "bundles", id]) => ids::bundle(request, id),
+        ("GET" | "PUT" | "DELETE", ["config", scope @ ..]) if scope.len() < 2 => {
+            settings::config(request, scope.first().unwrap_or(&""))
+        }
+        ("GET" | "PUT" | "DELETE", ["mode", scope @ ..]) if scope.len() < 2 => {
+            settings::mode(request, scope.first().unwrap_or(&""))
+        }
+        ("GET", ["contexts"]) => Ok(subjects::contexts(request)),
+        ("DELETE", ["contexts", name]) => delete::context(request, name),
+        (_, ["associations", rest @ ..]) => associations::route(request, rest),
+        _ => Err(request::no_route()),
+    }
+}
+
+fn check_size(state: &State, call: &Call, records: &[Record]) -> Result<(), Reply> {
+    if call.method != "DELETE" && records.iter().any(|it| it.size_bytes() > RECORD_BYTES_MAX) {
+        return Err(request::too_large());
+    }
+    // A full registry can still be tidied.
+    if state.size_bytes > STATE_BYTES_MAX && call.method != "DELETE" && !records.is_empty() {
+        let megabytes = STATE_BYTES_MAX >> 20;
+        let message =
+            format_args!("The registry holds {megabytes} MiB already; delete versions permanently");
+        return Err(Reply::error(42205, message));
+    }
+    Ok(())
+}

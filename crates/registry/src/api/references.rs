@@ -1,0 +1,121 @@
+//! Parses a schema together with all that it refers to.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use schemas::{Dependency, Format, Schema};
+
+use super::request::{Request, Routed, invalid_schema};
+use crate::content::Content;
+use crate::state::{Place, State, Version};
+use crate::subject;
+
+/// References of references.
+const DEPTH_MAX: usize = 50;
+/// Of all that one schema refers to, directly or not.
+const COUNT_MAX: usize = 500;
+const BYTES_MAX: usize = 4 << 20;
+
+/// Parses the schema of a subject in this context, at the request's expense.
+pub(super) fn parse(request: &mut Request<'_>, content: &Content, context: &str) -> Routed<Schema> {
+    let name = content.type_name();
+    let unknown = || {
+        invalid_schema(format_args!(
+            "the type {name} is none of AVRO, JSON, PROTOBUF and XML"
+        ))
+    };
+    let format = Format::named(name).ok_or_else(unknown)?;
+    let dependencies = dependencies(request.state, content, context)?;
+    let size_bytes: usize = dependencies.iter().map(|it| it.text.len()).sum();
+    let steps = 1000 + (size_bytes + content.schema.len()) / 2;
+    request.budget.spend(steps).map_err(invalid_schema)?;
+    let schema = Schema::parse(format, &content.schema, &dependencies).map_err(invalid_schema)?;
+    request
+        .budget
+        .spend(schema.size_bytes() / 200)
+        .map_err(invalid_schema)?;
+    Ok(schema)
+}
+
+pub(super) fn parse_stored(request: &mut Request<'_>, version: &Version) -> Routed<Schema> {
+    parse(request, &version.stored.content, version.context())
+}
+
+/// Each comes after those that it refers to. Of several with one name the first counts.
+pub(super) fn dependencies(
+    state: &State,
+    content: &Content,
+    context: &str,
+) -> Routed<Vec<Dependency>> {
+    let mut walk = Walk {
+        state,
+        found: Vec::new(),
+        names: BTreeSet::new(),
+        path: Vec::new(),
+        size_bytes: 0,
+    };
+    walk.visit(content, context)?;
+    Ok(walk.found)
+}
+
+struct Walk<'a> {
+    state: &'a State,
+    found: Vec<Dependency>,
+    names: BTreeSet<&'a str>,
+    path: Vec<Place>,
+    size_bytes: usize,
+}
+
+impl<'a> Walk<'a> {
+    fn visit(&mut self, content: &'a Content, context: &str) -> Routed<()> {
+        for reference in &content.references {
+            let (subject, number) = (
+                subject::qualify(&reference.subject, context),
+                reference.version,
+            );
+            let Some(version) = self.state.version(&subject, number) else {
+                return Err(invalid_schema(format_args!(
+                    "it refers to version {number} of {subject}, which is not there"
+                )));
+            };
+            // Only records that were not written by this registry can say so.
+            if self.path.contains(&version.place()) {
+                return Err(invalid_schema(format_args!(
+                    "its references form a circle through {subject}"
+                )));
+            }
+            if !self.names.insert(&reference.name) {
+                continue;
+            }
+            let referred = &version.stored.content;
+            self.size_bytes += referred.schema.len();
+            if self.path.len() >= DEPTH_MAX
+                || self.names.len() > COUNT_MAX
+                || self.size_bytes > BYTES_MAX
+            {
+                return Err(invalid_schema(format_args!(
+                    "it may refer to {COUNT_MAX} schemas with {} MiB in all, {DEPTH_MAX} references deep",
+                    BYTES_MAX >> 20
+                )));
+            }
+            self.path.push(version.place());
+            self.visit(referred, version.context())?;
+            self.path.pop();
+            self.found.push(Dependency {
+                name: reference.name.clone(),
+                text: Arc::clone(&referred.schema),
+            });
+        }
+        Ok(())
+    }
+}
+
+/// A version as the API shows it, with its schema in the `format` that the call asks for.
+pub(super) fn formatted(request: &mut Request<'_>, version: &Version) -> Routed<serde_json::Value> {
+    let mut shown = super::request::entity(version);
+    let is_protobuf = version.stored.content.type_name() == Format::Protobuf.name();
+    if is_protobuf && request.call.value("format") == Some("serialized") {
+        shown["schema"] = parse_stored(request, version)?.serialized().into();
+    }
+    Ok(shown)
+}

@@ -1,0 +1,420 @@
+//! Registers a schema under a subject, or finds it there.
+
+use std::sync::{Arc, OnceLock};
+
+use schemas::Schema;
+use security::acl::Operation;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::compatibility::{self, Candidate};
+use super::references::{self, formatted};
+use super::request::{
+    Request, Routed, entity, invalid_schema, invalid_subject, parse_version, too_large,
+};
+use crate::content::{Content, Layered, Metadata, RuleSet, VERSION_PROPERTY};
+use crate::record::{Key, Lifecycle, TENANT};
+use crate::settings::{Config, Mode};
+use crate::state::{Stored, Version};
+use crate::{Reply, subject};
+
+/// Refused before it is parsed.
+const SCHEMA_BYTES_MAX: usize = 1_000_000;
+
+/// The body of a request with a schema.
+#[derive(Debug, Deserialize)]
+pub(super) struct Submitted {
+    #[serde(flatten)]
+    content: Content,
+    /// Only in the mode `IMPORT`.
+    id: Option<i32>,
+    version: Option<i32>,
+}
+
+pub(super) fn register(request: &mut Request<'_>, name: &str) -> Routed {
+    let (subject, submitted) = (request.subject(name), request.body()?);
+    let is_normalised = request.call.is_set("normalize");
+    let version = under(request, &subject, submitted, is_normalised)?;
+    Ok(Reply::json(entity(&version)))
+}
+
+pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
+    let (subject, submitted) = (request.subject_anywhere(name), request.body::<Submitted>()?);
+    let with_deleted = request.call.is_set("deleted");
+    if !request
+        .state
+        .versions(&subject)
+        .any(|it| request.may_read(it))
+    {
+        request.require(Operation::Describe, &subject)?;
+    }
+    request.require_versions(&subject, with_deleted)?;
+    let (content, _) = prepare(
+        request,
+        &subject,
+        submitted.content,
+        request.call.is_set("normalize"),
+    )?;
+    match existing(request, &subject, &content, with_deleted) {
+        Some(version) => formatted(request, version).map(Reply::json),
+        None => Err(Reply::error(40403, "Schema not found")),
+    }
+}
+
+/// Whether a schema could follow one version, or those that the subject's level names.
+pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) -> Routed {
+    let (subject, submitted) = (request.subject(name), request.body::<Submitted>()?);
+    request.require(Operation::Describe, &subject)?;
+    let live = request.state.live(&subject);
+    let earlier: Vec<_> =
+        match number.map(parse_version).transpose()? {
+            None => live.collect(),
+            Some(None) => live.rev().take(1).collect(),
+            Some(Some(number)) => {
+                let found = request
+                    .state
+                    .version(&subject, number)
+                    .filter(|it| !it.is_deleted);
+                vec![found.ok_or_else(|| {
+                    Reply::error(40402, format_args!("Version {number} not found."))
+                })?]
+            }
+        };
+    let is_verbose = request.call.is_set("verbose");
+    let reasons = match prepare(request, &subject, submitted.content, false) {
+        Ok((content, schema)) => {
+            let content = inherit(request, &subject, content);
+            compatibility::reasons(
+                request,
+                &subject,
+                &Candidate { content, schema },
+                earlier.into_iter(),
+            )?
+        }
+        Err(refusal) if is_verbose && refusal.status == 422 => vec![refusal.message().to_owned()],
+        Err(refusal) => return Err(refusal),
+    };
+    let mut verdict = json!({ "is_compatible": reasons.is_empty() });
+    if is_verbose {
+        verdict["messages"] = json!(reasons);
+    }
+    Ok(Reply::json(verdict))
+}
+
+/// The version that has this schema, which is a new one unless there is one already.
+pub(super) fn under(
+    request: &mut Request<'_>,
+    subject: &str,
+    submitted: Submitted,
+    is_normalised: bool,
+) -> Routed<Version> {
+    if !subject::is_valid(subject) || subject::split(subject).1.is_empty() {
+        return Err(invalid_subject());
+    }
+    // Serializers register at each start. For a schema that is there, it is enough that they may read it.
+    if !request
+        .state
+        .versions(subject)
+        .any(|it| request.may_read(it))
+    {
+        request.require(Operation::Write, subject)?;
+    }
+    let (id, number) = (
+        submitted.id.filter(|it| *it >= 0),
+        submitted.version.filter(|it| *it != 0),
+    );
+    let (content, schema) = prepare(request, subject, submitted.content, is_normalised)?;
+    let latest = request.state.live(subject).next_back().map(|it| it.number);
+    let is_meant = |it: &&Version| {
+        id.is_none_or(|id| id == it.id)
+            && number.is_none_or(|wanted| {
+                Some(it.number) == if wanted < 0 { latest } else { Some(wanted) }
+            })
+    };
+    if let Some(version) = existing(request, subject, &content, false).filter(is_meant) {
+        return Ok(version.clone());
+    }
+    request.require(Operation::Write, subject)?;
+    request.require_writable(subject)?;
+    let next = request
+        .state
+        .versions(subject)
+        .next_back()
+        .map_or(Some(1), |it| it.number.checked_add(1));
+    let next = next.ok_or_else(|| Reply::error(42205, "The subject has used up its versions"))?;
+    match (request.state.mode_of(subject), id) {
+        (Mode::Import, Some(id)) => import(
+            request,
+            subject,
+            number.filter(|it| *it > 0).unwrap_or(next),
+            id,
+            content,
+        ),
+        (Mode::Import, None) => Err(not_permitted(
+            subject,
+            "is in import mode, where a schema comes with its id",
+        )),
+        (_, Some(_)) => Err(not_permitted(subject, "is not in import mode")),
+        (_, None) if number.is_some_and(|it| it > 0 && it != next) => Err(invalid_schema(
+            "its version is not one more than the previous version",
+        )),
+        (_, None) => {
+            let mut content = inherit(request, subject, content);
+            if number.is_some() || content.property(VERSION_PROPERTY).is_some() {
+                let properties = &mut content.metadata.get_or_insert_default().properties;
+                properties.insert(VERSION_PROPERTY.to_owned(), next.to_string());
+            }
+            evolve(request, subject, next, Candidate { content, schema })
+        }
+    }
+}
+
+/// Parses the schema, and returns it in the form in which it is stored.
+fn prepare(
+    request: &mut Request<'_>,
+    subject: &str,
+    mut content: Content,
+    is_normalised: bool,
+) -> Routed<(Content, Schema)> {
+    let (state, context) = (request.state, subject::split(subject).0);
+    if content.schema.len() >= SCHEMA_BYTES_MAX {
+        return Err(too_large());
+    }
+    if let Some(flaw) = content.rule_set.as_ref().and_then(RuleSet::flaw) {
+        return Err(Reply::error(42210, flaw));
+    }
+    // A request with metadata or rules alone is about the latest schema.
+    if content.schema.trim().is_empty() {
+        let latest = state
+            .live(subject)
+            .next_back()
+            .filter(|it| request.may_read(it));
+        let latest = latest.ok_or_else(|| invalid_schema("it is empty"))?;
+        (content.schema_type, content.references, content.schema) = {
+            let latest = latest.stored.content.clone();
+            (latest.schema_type, latest.references, latest.schema)
+        };
+    }
+    for reference in &mut content.references {
+        let referred = subject::qualify(&reference.subject, context);
+        let found = request.find(&referred, &reference.version.to_string(), false);
+        reference.version = found
+            .map(|it| it.number)
+            .map_err(|refusal| match refusal.status {
+                403 => refusal,
+                _ => invalid_schema(format_args!(
+                    "its reference {}: {}",
+                    reference.name,
+                    refusal.message()
+                )),
+            })?;
+    }
+    let schema = references::parse(request, &content, context)?;
+    // An import keeps the text, so that the schema keeps its GUID.
+    if state.mode_of(subject) != Mode::Import {
+        let is_normalised = is_normalised || state.config_of(subject).normalize == Some(true);
+        content.schema = schema.canonical(is_normalised).into();
+        if is_normalised {
+            content.references.sort();
+        }
+    }
+    Ok((content, schema))
+}
+
+/// With the metadata and rules that the subject's latest version and its settings give it.
+fn inherit(request: &Request<'_>, subject: &str, mut content: Content) -> Content {
+    let Config {
+        default_metadata,
+        override_metadata,
+        default_rule_set,
+        override_rule_set,
+        ..
+    } = request.state.config_of(subject);
+    let latest = request
+        .state
+        .live(subject)
+        .next_back()
+        .map(|it| &it.stored.content);
+    let metadata = content
+        .metadata
+        .as_ref()
+        .or(latest.and_then(|it| it.metadata.as_ref()));
+    content.metadata = Metadata::merged([
+        default_metadata.as_ref(),
+        metadata,
+        override_metadata.as_ref(),
+    ]);
+    let rule_set = content
+        .rule_set
+        .as_ref()
+        .or(latest.and_then(|it| it.rule_set.as_ref()));
+    content.rule_set = RuleSet::merged([
+        default_rule_set.as_ref(),
+        rule_set,
+        override_rule_set.as_ref(),
+    ]);
+    content
+}
+
+/// The newest version of the subject that has this content, as it is or as it would be stored.
+fn existing<'a>(
+    request: &mut Request<'a>,
+    subject: &str,
+    content: &Content,
+    with_deleted: bool,
+) -> Option<&'a Version> {
+    let (state, inherited) = (request.state, inherit(request, subject, content.clone()));
+    let mut versions = state
+        .versions(subject)
+        .rev()
+        .filter(|it| with_deleted || !it.is_deleted);
+    versions.find(|version| {
+        let stored = &version.stored.content;
+        (&stored.schema_type, &stored.references) == (&content.schema_type, &content.references)
+            && [content, &inherited]
+                .iter()
+                .any(|it| has_contract_of(stored, it))
+            && (stored.schema == content.schema
+                || rewritten(request, version) == Some(&content.schema))
+            && request.may_read(version)
+    })
+}
+
+/// Whether metadata and rules are the same. The property that names the version counts only if it is asked for.
+fn has_contract_of(stored: &Content, wanted: &Content) -> bool {
+    let plain = |content: &Content| {
+        let mut metadata = content.metadata.clone().unwrap_or_default();
+        metadata.properties.remove(VERSION_PROPERTY);
+        metadata
+    };
+    let version = wanted.property(VERSION_PROPERTY);
+    stored.rule_set == wanted.rule_set
+        && plain(stored) == plain(wanted)
+        && version.is_none_or(|_| stored.property(VERSION_PROPERTY) == version)
+}
+
+/// Another registry may have stored the same schema in other words.
+fn rewritten<'v>(request: &mut Request<'_>, version: &'v Version) -> Option<&'v str> {
+    let stored = &version.stored;
+    let rewritten = stored.rewritten.get_or_init(|| {
+        // It is done once for each schema, so it does not count against this request.
+        let budget = std::mem::replace(&mut request.budget, schemas::Budget::new(usize::MAX));
+        let parsed = references::parse_stored(request, version);
+        request.budget = budget;
+        Some(parsed.ok()?.canonical(false)).filter(|it| **it != *stored.content.schema)
+    });
+    rewritten.as_deref()
+}
+
+fn evolve(
+    request: &mut Request<'_>,
+    subject: &str,
+    number: i32,
+    candidate: Candidate,
+) -> Routed<Version> {
+    let (state, context) = (request.state, subject::split(subject).0);
+    if state.associations_of(subject).any(|it| it.frozen) {
+        return Err(Reply::error(
+            40908,
+            format_args!("The association of subject '{subject}' is frozen"),
+        ));
+    }
+    for reference in &candidate.content.references {
+        let referred = subject::qualify(&reference.subject, context);
+        if state
+            .associations_of(&referred)
+            .any(|it| it.lifecycle == Lifecycle::Strong)
+        {
+            return Err(not_permitted(
+                &referred,
+                "belongs to a topic, and cannot be referred to",
+            ));
+        }
+    }
+    let reasons = compatibility::reasons(request, subject, &candidate, state.live(subject))?;
+    if !reasons.is_empty() {
+        return Err(Reply::error(
+            409,
+            format_args!(
+                "Schema being registered is incompatible with an earlier schema for subject \"{subject}\", details: [{}]",
+                reasons.join(", ")
+            ),
+        ));
+    }
+    let content = candidate.content;
+    let same = state
+        .with_guid(context, content.guid())
+        .find(|it| it.stored.content == content);
+    let highest = state
+        .contexts
+        .get(context)
+        .map_or(0, |it| it.highest_id)
+        .max(request.given_id);
+    let id = same.map(|it| it.id).or(highest.checked_add(1));
+    let id = id.ok_or_else(|| Reply::error(42205, "The context has used up its ids"))?;
+    Ok(write(request, subject, number, id, content))
+}
+
+fn import(
+    request: &mut Request<'_>,
+    subject: &str,
+    number: i32,
+    id: i32,
+    content: Content,
+) -> Routed<Version> {
+    let state = request.state;
+    let mut with_id = state.with_id(subject::split(subject).0, id);
+    if with_id
+        .next()
+        .is_some_and(|it| it.stored.content != content)
+    {
+        return Err(Reply::error(
+            42205,
+            format_args!("Overwrite new schema with id {id} is not permitted."),
+        ));
+    }
+    if state.version(subject, number).is_some_and(|it| it.id != id) {
+        return Err(not_permitted(subject, "has another schema in that version"));
+    }
+    Ok(write(request, subject, number, id, content))
+}
+
+fn write(
+    request: &mut Request<'_>,
+    subject: &str,
+    number: i32,
+    id: i32,
+    content: Content,
+) -> Version {
+    let context = subject::split(subject).0;
+    let is_recorded = request
+        .state
+        .contexts
+        .get(context)
+        .is_some_and(|it| it.is_recorded);
+    if context != subject::DEFAULT_CONTEXT && !is_recorded {
+        let (tenant, context) = (TENANT.to_owned(), context.to_owned());
+        let value = json!({ "tenant": tenant, "context": context });
+        request
+            .records
+            .push(Key::Context { tenant, context }.with(value));
+    }
+    let version = Version {
+        subject: subject.into(),
+        number,
+        id,
+        is_deleted: false,
+        stored: Arc::new(Stored {
+            guid: content.guid(),
+            content,
+            rewritten: OnceLock::new(),
+        }),
+    };
+    request.given_id = request.given_id.max(id);
+    request.records.push(version.record(false));
+    version
+}
+
+fn not_permitted(subject: &str, reason: &str) -> Reply {
+    Reply::error(42205, format_args!("Subject {subject} {reason}"))
+}

@@ -1,0 +1,238 @@
+//! What every route has: the state, the call, the caller's rights, and the records that are decided so far.
+//!
+//! A subject has the access rules of its topic: `orders-value` those of `orders`, and any other name those of a topic of
+//! that name.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use schemas::Budget;
+use schemas::wire::SchemaId;
+use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::settings::Mode;
+use crate::state::Version;
+use crate::{Call, Record, Reply, State, subject};
+
+/// For parsing and comparing schemas: about a second.
+const STEPS: usize = 10_000_000;
+
+/// A refusal is a reply, too.
+pub(super) type Routed<T = Reply> = Result<T, Reply>;
+
+pub(super) struct Request<'a> {
+    pub(super) state: &'a State,
+    pub(super) call: &'a Call,
+    guard: Guard<'a>,
+    /// Of the subjects that name none.
+    pub(super) context: String,
+    pub(super) budget: Budget,
+    pub(super) records: Vec<Record>,
+    /// The highest id that these records give.
+    pub(super) given_id: i32,
+}
+
+impl<'a> Request<'a> {
+    pub(super) fn new(state: &'a State, call: &'a Call, guard: Guard<'a>, context: String) -> Self {
+        Self {
+            state,
+            call,
+            guard,
+            context,
+            budget: Budget::new(STEPS),
+            records: Vec::new(),
+            given_id: 0,
+        }
+    }
+
+    pub(super) fn body<T: DeserializeOwned>(&self) -> Routed<T> {
+        let body = serde_json::from_str(self.call.body.trim_start_matches('\u{feff}'));
+        body.map_err(|error| {
+            let code = if error.is_data() { 422 } else { 400 };
+            Reply::error(
+                code,
+                format_args!("The body is not the expected JSON: {error}"),
+            )
+        })
+    }
+
+    /// The subject that a name stands for: in its context, and followed if it is an alias.
+    pub(super) fn subject(&self, name: &str) -> String {
+        let own = subject::qualify(name, &self.context);
+        let alias = self
+            .state
+            .configs
+            .get(&own)
+            .and_then(|it| it.alias.as_deref());
+        match alias.filter(|it| !it.is_empty()) {
+            Some(alias) => subject::qualify(alias, subject::split(&own).0),
+            None => own,
+        }
+    }
+
+    /// The same for reading: a subject that the default context lacks is looked for in the others.
+    pub(super) fn subject_anywhere(&self, name: &str) -> String {
+        let own = self.subject(name);
+        if self.state.subjects.contains_key(&*own)
+            || own.starts_with(":.")
+            || name.starts_with(":.")
+        {
+            return own;
+        }
+        let mut others = self.state.contexts.keys().map(|it| subject::join(it, &own));
+        others
+            .find(|it| self.state.subjects.contains_key(&**it))
+            .unwrap_or(own)
+    }
+
+    /// For a context it takes the right on the cluster.
+    pub(super) fn may(&self, operation: Operation, scope: &str) -> bool {
+        match subject::topic_of(scope) {
+            "" => self.guard.may(operation, ResourceKind::Cluster, CLUSTER),
+            topic => self.guard.may(operation, ResourceKind::Topic, topic),
+        }
+    }
+
+    pub(super) fn require(&self, operation: Operation, scope: &str) -> Routed<()> {
+        let resource = || match subject::topic_of(scope) {
+            "" => "the cluster".to_owned(),
+            topic => format!("the topic {topic}"),
+        };
+        let refusal = || {
+            Reply::error(
+                40301,
+                format_args!("This needs the permission {operation} on {}", resource()),
+            )
+        };
+        self.may(operation, scope).then_some(()).ok_or_else(refusal)
+    }
+
+    /// A user who may read a schema may read all that it refers to.
+    pub(super) fn may_read(&self, version: &'a Version) -> bool {
+        let (mut waiting, mut seen) = (vec![version], BTreeSet::new());
+        while let Some(version) = waiting.pop() {
+            if self.may(Operation::Describe, &version.subject) {
+                return true;
+            }
+            waiting.extend(
+                self.state
+                    .referring_to(version)
+                    .filter(|it| seen.insert(it.place())),
+            );
+        }
+        false
+    }
+
+    pub(super) fn require_writable(&self, scope: &str) -> Routed<()> {
+        match self.state.mode_of(scope) {
+            Mode::ReadWrite | Mode::Import => Ok(()),
+            Mode::ReadOnly | Mode::ReadOnlyOverride => Err(Reply::error(
+                42205,
+                format_args!("Subject {scope} is in read-only mode"),
+            )),
+        }
+    }
+
+    /// The version that a path names, if the user may read it. `latest` is never a deleted one unless `with_deleted` says so.
+    pub(super) fn find(
+        &self,
+        subject: &str,
+        number: &str,
+        with_deleted: bool,
+    ) -> Routed<&'a Version> {
+        let is_shown = |it: &&Version| with_deleted || !it.is_deleted;
+        let found = match parse_version(number)? {
+            None => self.state.versions(subject).rfind(is_shown),
+            Some(number) => self.state.version(subject, number).filter(is_shown),
+        };
+        if let Some(found) = found.filter(|it| self.may_read(it)) {
+            return Ok(found);
+        }
+        self.require(Operation::Describe, subject)?;
+        self.require_versions(subject, with_deleted)?;
+        Err(Reply::error(
+            40402,
+            format_args!("Version {number} not found."),
+        ))
+    }
+
+    pub(super) fn require_versions(&self, subject: &str, with_deleted: bool) -> Routed<()> {
+        let has_some = self
+            .state
+            .versions(subject)
+            .any(|it| with_deleted || !it.is_deleted);
+        has_some.then_some(()).ok_or_else(|| no_subject(subject))
+    }
+}
+
+/// `None` is the latest.
+pub(super) fn parse_version(text: &str) -> Routed<Option<i32>> {
+    match text.trim().parse() {
+        Ok(number @ 1..) => Ok(Some(number)),
+        Ok(-1) => Ok(None),
+        _ if text.trim().eq_ignore_ascii_case("latest") => Ok(None),
+        _ => Err(Reply::error(
+            42202,
+            format_args!(
+                "'{text}' is no version: a version is a number from 1 to 2^31-1, or \"latest\""
+            ),
+        )),
+    }
+}
+
+/// A version as the API shows it.
+pub(super) fn entity(version: &Version) -> Value {
+    let mut shown = json!({
+        "subject": version.subject,
+        "version": version.number,
+        "id": version.id,
+        "guid": SchemaId::Guid(version.stored.guid).to_string(),
+    });
+    extend(&mut shown, json!(version.stored.content));
+    if version.is_deleted {
+        shown["deleted"] = json!(true);
+    }
+    shown
+}
+
+/// Adds the fields of one object to another.
+pub(super) fn extend(object: &mut Value, more: Value) {
+    if let (Value::Object(object), Value::Object(more)) = (object, more) {
+        object.extend(more);
+    }
+}
+
+pub(super) fn no_route() -> Reply {
+    Reply::error(404, "HTTP 404 Not Found")
+}
+
+pub(super) fn no_content() -> Reply {
+    Reply {
+        status: 204,
+        ..Reply::json(())
+    }
+}
+
+pub(super) fn no_subject(subject: &str) -> Reply {
+    Reply::error(40401, format_args!("Subject '{subject}' not found."))
+}
+
+pub(super) fn invalid_subject() -> Reply {
+    Reply::error(
+        42208,
+        "A subject has 1 to 1000 bytes, one context at most, and no control characters",
+    )
+}
+
+pub(super) fn invalid_schema(reason: impl Display) -> Reply {
+    Reply::error(42201, format_args!("Invalid schema: {reason}"))
+}
+
+pub(super) fn too_large() -> Reply {
+    Reply::error(
+        42209,
+        "The schema is too large: as a record it has to stay below 1,000,000 bytes",
+    )
+}

@@ -1,0 +1,28 @@
+//! The schema registry as a state machine. It speaks the HTTP API of Confluent's registry, and keeps its state in the
+//! records that such registries write into `_schemas`.
+//!
+//! ```text
+//! Call + who asks ─► decide ─► Reply, and records ─► committed ─► State::replay
+//! ```
+//!
+//! The leader of the topic's only partition hosts it. It decides a change only when all records of the log are committed
+//! and replayed, and replies once the new ones are committed. This crate knows no logs, sockets or clocks.
+
+mod api;
+mod call;
+mod content;
+mod record;
+mod settings;
+mod state;
+mod subject;
+
+pub use api::{Decision, decide};
+pub use call::{BODY_BYTES_MAX, Bundle, Call, Reply};
+pub use record::Record;
+pub use state::State;
+
+/// The topic that keeps the state.
+pub const TOPIC: &str = "_schemas";
+
+#[cfg(test)]
+mod tests;

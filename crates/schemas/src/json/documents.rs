@@ -1,0 +1,165 @@
+//! Finds what a `$ref` points at, in the schema itself or in its dependencies, and nowhere else.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+
+use crate::{Error, Result};
+
+/// An address is copied for each `$id` and `$anchor` below it.
+const ADDRESS_BYTES_MAX: usize = 1000;
+/// Their values are data, in which `$id` means nothing.
+const DATA: [&str; 4] = ["const", "default", "enum", "examples"];
+/// Their keys are names, which may be those of keywords.
+const BY_NAME: [&str; 6] = [
+    "$defs",
+    "definitions",
+    "dependencies",
+    "dependentSchemas",
+    "patternProperties",
+    "properties",
+];
+
+/// A document, or a part of one that has an `$id`.
+#[derive(Debug)]
+pub(super) struct Scope {
+    address: String,
+    /// Up to draft 7, the keywords beside a `$ref` do not count.
+    pub(super) ignores_beside_ref: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Documents<'v> {
+    scopes: Vec<Scope>,
+    /// By the place of each object in memory.
+    scope_of: HashMap<*const Value, usize>,
+    /// By address, and anchors by `address#anchor`.
+    targets: HashMap<String, &'v Value>,
+}
+
+impl<'v> Documents<'v> {
+    /// Adds a document under the name that others call it by.
+    pub(super) fn add(&mut self, name: &str, document: &'v Value) -> Result<()> {
+        let draft = document.get("$schema").and_then(Value::as_str);
+        let is_recent = draft.is_some_and(|it| it.contains("2019-09") || it.contains("2020-12"));
+        let address = name.trim_end_matches('#');
+        self.targets.insert(address.to_owned(), document);
+        self.scopes.push(Scope {
+            address: address.to_owned(),
+            ignores_beside_ref: !is_recent,
+        });
+        self.index(document, self.scopes.len() - 1)
+    }
+
+    fn index(&mut self, value: &'v Value, mut scope: usize) -> Result<()> {
+        let object = match value {
+            Value::Object(object) => object,
+            Value::Array(items) => return items.iter().try_for_each(|it| self.index(it, scope)),
+            _ => return Ok(()),
+        };
+        let text = |key| object.get(key).and_then(Value::as_str);
+        let ignores_beside_ref = self.scopes[scope].ignores_beside_ref;
+        let id = text("$id").or_else(|| text("id").filter(|_| ignores_beside_ref));
+        if let Some(id) = id {
+            let id = join(&self.scopes[scope].address, id.trim_end_matches('#'));
+            if id.len() > ADDRESS_BYTES_MAX {
+                return Err(Error::invalid("the $id is too long").within(&id));
+            }
+            self.targets.insert(id.clone(), value);
+            if !id.contains('#') {
+                scope = self.scopes.len();
+                self.scopes.push(Scope {
+                    address: id,
+                    ignores_beside_ref,
+                });
+            }
+        }
+        for anchor in ["$anchor", "$dynamicAnchor"].into_iter().filter_map(text) {
+            let address = &self.scopes[scope].address;
+            self.targets.insert(format!("{address}#{anchor}"), value);
+        }
+        self.scope_of.insert(value, scope);
+        for (key, inner) in object {
+            match inner {
+                _ if DATA.contains(&key.as_str()) => {}
+                Value::Object(named) if BY_NAME.contains(&key.as_str()) => {
+                    named.values().try_for_each(|it| self.index(it, scope))?;
+                }
+                _ => self.index(inner, scope)?,
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn scope(&self, of: &Value) -> &Scope {
+        let index = self.scope_of.get(&std::ptr::from_ref(of));
+        &self.scopes[index.copied().unwrap_or(0)]
+    }
+
+    /// What a reference in the object `from` points at.
+    pub(super) fn resolve(&self, from: &Value, reference: &str) -> Result<&'v Value> {
+        let (name, fragment) = reference.split_once('#').unwrap_or((reference, ""));
+        let address = join(&self.scope(from).address, name);
+        let fragment = unescape(fragment);
+        let within = |address: &str| match fragment.is_empty() || fragment.starts_with('/') {
+            true => self.targets.get(address)?.pointer(&fragment),
+            false => {
+                let own = &self.scope(self.targets.get(address)?).address;
+                self.targets.get(&format!("{own}#{fragment}")).copied()
+            }
+        };
+        // A reference's name is the text of the `$ref`, whatever `$id` stands around it.
+        let found = within(&address).or_else(|| within(name).filter(|_| !name.is_empty()));
+        let is_draft = address.contains("://json-schema.org/draft");
+        let found = found.or(is_draft.then_some(&Value::Bool(true)));
+        let reason = "the $ref is neither in the schema nor in one of its references";
+        found.ok_or_else(|| Error::invalid(reason).within(reference))
+    }
+}
+
+/// An address relative to another, by RFC 3986.
+fn join(base: &str, relative: &str) -> String {
+    let first = relative.split(['/', '#']).next().unwrap_or_default();
+    if first.contains(':') {
+        return relative.to_owned();
+    }
+    if relative.is_empty() || relative.starts_with('#') {
+        return format!("{base}{relative}");
+    }
+    let host_start = base.find("//").map_or(0, |at| at + 2);
+    if let Some(host) = relative.strip_prefix("//") {
+        return format!("{}{host}", &base[..host_start]);
+    }
+    let path_start = match host_start {
+        0 => 0,
+        _ => (base[host_start..].find('/')).map_or(base.len(), |at| host_start + at),
+    };
+    let (origin, path) = base.split_at(path_start);
+    let mut parts: Vec<&str> = match relative.starts_with('/') {
+        true => Vec::new(),
+        false if path.is_empty() && !origin.is_empty() => vec!["", ""],
+        false => path.split('/').collect(),
+    };
+    parts.pop();
+    for part in relative.split('/') {
+        match part {
+            "." => {}
+            ".." if parts.last().is_some_and(|it| !["", ".."].contains(it)) => drop(parts.pop()),
+            _ => parts.push(part),
+        }
+    }
+    format!("{origin}{}", parts.join("/"))
+}
+
+/// Undoes `%20` and the like.
+fn unescape(text: &str) -> String {
+    let mut parts = text.split('%');
+    let mut bytes = Vec::from(parts.next().unwrap_or_default());
+    for part in parts {
+        match part.get(..2).and_then(|it| u8::from_str_radix(it, 16).ok()) {
+            Some(byte) => bytes.extend([byte].iter().chain(&part.as_bytes()[2..])),
+            None => bytes.extend(b"%".iter().chain(part.as_bytes())),
+        }
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}

@@ -1,0 +1,17 @@
+//! JSON Schema, drafts 4 to 2020-12. Without `$schema` it is draft 7, as in other registries.
+//!
+//! `format` is a remark and no rule, and `$dynamicRef` and `$recursiveRef` count as `$ref`.
+
+mod check;
+mod compare;
+mod documents;
+mod model;
+mod parse;
+
+pub(crate) use check::check;
+pub(crate) use compare::compare;
+pub(crate) use model::Schema;
+pub(crate) use parse::parse;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,189 @@
+//! A JSON schema as a list of rules that refer to each other by their places.
+
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde_json::{Number, Value};
+
+use crate::pattern::Pattern;
+
+pub(super) type Id = usize;
+
+/// The first two rules of every schema: `true` and `false`.
+pub(super) const ANYTHING: Id = 0;
+pub(super) const NOTHING: Id = 1;
+
+#[derive(Debug)]
+pub(crate) struct Schema {
+    pub(super) rules: Vec<Rule>,
+    pub(super) root: Id,
+    pub(super) json: Value,
+    pub(super) pattern_bytes: usize,
+}
+
+#[derive(Debug)]
+pub(super) enum Rule {
+    Plain(Box<Keywords>),
+    /// `allOf`, `$ref`, and the several rules of one object. Without any it allows everything.
+    All(Vec<Id>),
+    /// `anyOf`. Without any it allows nothing.
+    Any(Vec<Id>),
+    /// `oneOf`.
+    One(Vec<Id>),
+    Not(Id),
+    /// `if`, `then` and `else`.
+    If([Id; 3]),
+    /// Rules for the properties and items that `inner` has no rule for.
+    Unevaluated {
+        inner: Id,
+        properties: Option<Id>,
+        items: Option<Id>,
+    },
+}
+
+/// JSON's types as bits. A number is an integer or a fraction.
+pub(super) mod types {
+    pub(in crate::json) const NULL: u8 = 1;
+    pub(in crate::json) const BOOLEAN: u8 = 2;
+    pub(in crate::json) const INTEGER: u8 = 4;
+    pub(in crate::json) const FRACTION: u8 = 8;
+    pub(in crate::json) const STRING: u8 = 16;
+    pub(in crate::json) const ARRAY: u8 = 32;
+    pub(in crate::json) const OBJECT: u8 = 64;
+    pub(in crate::json) const NUMBER: u8 = INTEGER | FRACTION;
+    pub(in crate::json) const ALL: u8 = 127;
+    pub(in crate::json) const NAMES: [(&str, u8); 7] = [
+        ("null", NULL),
+        ("boolean", BOOLEAN),
+        ("number", NUMBER),
+        ("integer", INTEGER),
+        ("string", STRING),
+        ("array", ARRAY),
+        ("object", OBJECT),
+    ];
+
+    /// As in "string or null".
+    pub(in crate::json) fn words(mut bits: u8) -> String {
+        let mut words = Vec::new();
+        for (name, own) in NAMES {
+            if bits & own == own || (own == NUMBER && bits & FRACTION != 0) {
+                words.push(name);
+                bits &= !own;
+            }
+        }
+        words.join(" or ")
+    }
+}
+
+/// The keywords that look at one value by themselves.
+#[derive(Debug, Default)]
+pub(super) struct Keywords {
+    /// `None`: all.
+    pub(super) types: Option<u8>,
+    /// `enum` or `const`, by their [`identity`].
+    pub(super) values: Option<BTreeMap<String, Value>>,
+    pub(super) minimum: Vec<Bound>,
+    pub(super) maximum: Vec<Bound>,
+    pub(super) multiple_of: Option<Number>,
+    pub(super) length: Counts,
+    pub(super) pattern: Option<Arc<Pattern>>,
+    pub(super) prefix_items: Vec<Id>,
+    /// For those after the prefix.
+    pub(super) items: Option<Id>,
+    pub(super) item_count: Counts,
+    pub(super) has_unique_items: bool,
+    pub(super) contains: Option<(Id, Counts)>,
+    pub(super) properties: BTreeMap<String, Id>,
+    pub(super) pattern_properties: Vec<(Arc<Pattern>, Id)>,
+    pub(super) additional_properties: Option<Id>,
+    pub(super) property_names: Option<Id>,
+    pub(super) property_count: Counts,
+    pub(super) required: BTreeSet<String>,
+    /// The properties that have a `default`.
+    pub(super) defaults: BTreeSet<String>,
+    /// What an object must satisfy if it has a property.
+    pub(super) dependencies: BTreeMap<String, Vec<Id>>,
+}
+
+/// A limit for numbers.
+#[derive(Debug)]
+pub(super) struct Bound {
+    pub(super) limit: Number,
+    pub(super) is_exclusive: bool,
+}
+
+/// Limits for a count, both inclusive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Counts {
+    pub(super) min: usize,
+    pub(super) max: usize,
+}
+
+impl Default for Counts {
+    fn default() -> Self {
+        let (min, max) = (0, usize::MAX);
+        Self { min, max }
+    }
+}
+
+impl Counts {
+    pub(super) fn allow(self, count: usize) -> bool {
+        (self.min..=self.max).contains(&count)
+    }
+}
+
+impl Schema {
+    pub(crate) fn canonical(&self, is_normalised: bool) -> String {
+        let mut json = self.json.clone();
+        if is_normalised {
+            json.sort_all_objects();
+        }
+        json.to_string()
+    }
+
+    pub(crate) fn title(&self) -> Option<&str> {
+        self.json.get("title")?.as_str()
+    }
+
+    pub(crate) fn size_bytes(&self) -> usize {
+        self.pattern_bytes + self.rules.len() * size_of::<Keywords>()
+    }
+}
+
+/// Integers are compared exactly, since a double has only 53 bits.
+pub(super) fn order(one: &Number, other: &Number) -> Ordering {
+    match (one.as_i128(), other.as_i128()) {
+        (Some(one), Some(other)) => one.cmp(&other),
+        _ => (one.as_f64().partial_cmp(&other.as_f64())).unwrap_or(Ordering::Equal),
+    }
+}
+
+pub(super) fn is_multiple(number: &Number, of: &Number) -> bool {
+    if let (Some(number), Some(of)) = (number.as_i128(), of.as_i128()) {
+        return number.checked_rem(of) == Some(0);
+    }
+    let quotient = number.as_f64().unwrap_or(f64::NAN) / of.as_f64().unwrap_or(f64::NAN);
+    // 19.99 is a multiple of 0.01, although neither is exactly a double.
+    (quotient - quotient.round()).abs() <= quotient.abs() * 4.0 * f64::EPSILON
+}
+
+/// A text that is the same for values that JSON Schema calls equal, such as 1 and 1.0.
+pub(super) fn identity(value: &Value) -> String {
+    match value {
+        Value::Number(number) if number.is_f64() => {
+            (number.as_f64().unwrap_or_default() + 0.0).to_string()
+        }
+        Value::Array(items) => {
+            let items: Vec<_> = items.iter().map(identity).collect();
+            format!("[{}]", items.join(","))
+        }
+        Value::Object(object) => {
+            let entry = |(key, value)| format!("{key:?}:{}", identity(value));
+            let mut entries: Vec<_> = object.iter().map(entry).collect();
+            entries.sort_unstable();
+            format!("{{{}}}", entries.join(","))
+        }
+        other => other.to_string(),
+    }
+}

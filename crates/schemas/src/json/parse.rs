@@ -1,0 +1,305 @@
+//! Turns the objects of a JSON schema into rules. It takes the keywords of all drafts.
+
+use std::collections::{BTreeSet, HashMap};
+
+use serde_json::{Map, Number, Value};
+
+use super::documents::Documents;
+use super::model::{ANYTHING, Bound, Counts, Id, Keywords, NOTHING, Rule, Schema, identity, types};
+use crate::pattern::{Dialect, Patterns};
+use crate::{Dependency, Error, Result};
+
+type Object = Map<String, Value>;
+
+/// Each takes up to 400 bytes, and 3 bytes of text.
+const RULES_MAX: usize = 100_000;
+/// What makes an object have [`Keywords`].
+const PLAIN: &str = "type enum const minimum maximum exclusiveMinimum exclusiveMaximum multipleOf minLength maxLength \
+                     pattern items prefixItems minItems maxItems uniqueItems contains properties patternProperties \
+                     additionalProperties propertyNames minProperties maxProperties required dependencies \
+                     dependentRequired dependentSchemas";
+
+pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
+    let read = |text: &str| {
+        let json = serde_json::from_str::<Value>(text);
+        json.map_err(|error| Error::invalid(format_args!("it is no JSON: {error}")))
+    };
+    let json = read(text)?;
+    let others = dependencies.iter();
+    let others = others.map(|it| read(&it.text).map_err(|error| error.within(&it.name)));
+    let others = others.collect::<Result<Vec<_>>>()?;
+    let mut parser = Parser::default();
+    for (dependency, other) in dependencies.iter().zip(&others) {
+        parser.documents.add(&dependency.name, other)?;
+    }
+    parser.documents.add("", &json)?;
+    parser.rules = vec![Rule::All(Vec::new()), Rule::Any(Vec::new())];
+    let root = parser.id_of(&json)?;
+    while let Some((id, value, object)) = parser.waiting.pop() {
+        parser.rules[id] = parser.rule(value, object)?;
+    }
+    let (rules, pattern_bytes) = (parser.rules, parser.patterns.size_bytes);
+    refuse_circles(&rules)?;
+    Ok(Schema {
+        rules,
+        root,
+        json,
+        pattern_bytes,
+    })
+}
+
+#[derive(Default)]
+struct Parser<'v> {
+    documents: Documents<'v>,
+    rules: Vec<Rule>,
+    /// By the place of each object in memory.
+    ids: HashMap<*const Value, Id>,
+    /// Those that have an id and no rule yet. A chain of references may be longer than a stack is deep.
+    waiting: Vec<(Id, &'v Value, &'v Object)>,
+    patterns: Patterns,
+}
+
+impl<'v> Parser<'v> {
+    fn id_of(&mut self, value: &'v Value) -> Result<Id> {
+        let object = match value {
+            Value::Bool(true) => return Ok(ANYTHING),
+            Value::Bool(false) => return Ok(NOTHING),
+            Value::Object(object) => object,
+            _ => return Err(Error::invalid("a schema is an object, true or false")),
+        };
+        if let Some(id) = self.ids.get(&std::ptr::from_ref(value)) {
+            return Ok(*id);
+        }
+        let id = self.add(Rule::All(Vec::new()))?;
+        self.ids.insert(value, id);
+        self.waiting.push((id, value, object));
+        Ok(id)
+    }
+
+    fn add(&mut self, rule: Rule) -> Result<Id> {
+        if self.rules.len() >= RULES_MAX {
+            return Err(Error::invalid(format_args!(
+                "it has more than {RULES_MAX} parts"
+            )));
+        }
+        self.rules.push(rule);
+        Ok(self.rules.len() - 1)
+    }
+
+    fn rule(&mut self, value: &'v Value, object: &'v Object) -> Result<Rule> {
+        let mut all = Vec::new();
+        for key in ["$ref", "$dynamicRef", "$recursiveRef"] {
+            if let Some(reference) = typed(object, key, "a string", Value::as_str)? {
+                all.push(self.id_of(self.documents.resolve(value, reference)?)?);
+            }
+        }
+        if !all.is_empty() && self.documents.scope(value).ignores_beside_ref {
+            return Ok(Rule::All(all));
+        }
+        all.extend(self.list(object, "allOf")?.into_iter().flatten());
+        let mut parts: Vec<Rule> = Vec::new();
+        parts.extend(self.list(object, "anyOf")?.map(Rule::Any));
+        parts.extend(self.list(object, "oneOf")?.map(Rule::One));
+        parts.extend(self.one(object, "not")?.map(Rule::Not));
+        if let Some(condition) = self.one(object, "if")? {
+            let then = self.one(object, "then")?.unwrap_or(ANYTHING);
+            let otherwise = self.one(object, "else")?.unwrap_or(ANYTHING);
+            parts.push(Rule::If([condition, then, otherwise]));
+        }
+        let properties = self.one(object, "unevaluatedProperties")?;
+        let items = self.one(object, "unevaluatedItems")?;
+        let is_plain = PLAIN.split(' ').any(|key| object.contains_key(key));
+        if is_plain {
+            let mut keywords = Box::new(self.keywords(object)?);
+            let evaluates_more = keywords.contains.is_some() || !keywords.dependencies.is_empty();
+            if parts.is_empty() && all.is_empty() && !evaluates_more {
+                // With no other rule beside it, what is unevaluated is what is additional.
+                keywords.additional_properties = keywords.additional_properties.or(properties);
+                keywords.items = keywords.items.or(items);
+                return Ok(Rule::Plain(keywords));
+            }
+            all.insert(0, self.add(Rule::Plain(keywords))?);
+        }
+        for part in parts {
+            all.push(self.add(part)?);
+        }
+        if properties.is_none() && items.is_none() {
+            return Ok(Rule::All(all));
+        }
+        Ok(Rule::Unevaluated {
+            inner: self.add(Rule::All(all))?,
+            properties,
+            items,
+        })
+    }
+
+    fn keywords(&mut self, object: &'v Object) -> Result<Keywords> {
+        let listed = typed(object, "enum", "a list", Value::as_array)?.map(Vec::as_slice);
+        let values = object.get("const").map(std::slice::from_ref).or(listed);
+        let is_positive = |it: &&Number| it.as_f64() > Some(0.0);
+        let positive = |it: &Value| it.as_number().filter(is_positive).cloned();
+        let pattern = typed(object, "pattern", "a string", Value::as_str)?;
+        let pattern = pattern.map(|it| self.patterns.compile(it, Dialect::Ecma));
+        let mut keywords = Keywords {
+            types: typed(
+                object,
+                "type",
+                "one of JSON's types, or a list of them",
+                type_bits,
+            )?,
+            values: values.map(|all| all.iter().map(|it| (identity(it), it.clone())).collect()),
+            minimum: bounds(object, "minimum", "exclusiveMinimum")?,
+            maximum: bounds(object, "maximum", "exclusiveMaximum")?,
+            multiple_of: typed(object, "multipleOf", "a number above 0", positive)?,
+            length: counts(object, "Length", 0)?,
+            pattern: pattern.transpose()?,
+            ..Keywords::default()
+        };
+        self.of_arrays(object, &mut keywords)?;
+        self.of_objects(object, &mut keywords)?;
+        Ok(keywords)
+    }
+
+    fn of_arrays(&mut self, object: &'v Object, keywords: &mut Keywords) -> Result<()> {
+        let (prefix, rest) = match object.get("items") {
+            Some(Value::Array(_)) => ("items", "additionalItems"),
+            _ => ("prefixItems", "items"),
+        };
+        keywords.prefix_items = self.list(object, prefix)?.unwrap_or_default();
+        keywords.items = self.one(object, rest)?;
+        keywords.item_count = counts(object, "Items", 0)?;
+        let is_unique = typed(object, "uniqueItems", "true or false", Value::as_bool)?;
+        keywords.has_unique_items = is_unique == Some(true);
+        let contained = counts(object, "Contains", 1)?;
+        keywords.contains = self.one(object, "contains")?.map(|id| (id, contained));
+        Ok(())
+    }
+
+    fn of_objects(&mut self, object: &'v Object, keywords: &mut Keywords) -> Result<()> {
+        for (name, value) in entries(object, "properties")? {
+            let id = self.id_of(value).map_err(|it| it.within(name))?;
+            keywords.properties.insert(name.clone(), id);
+            if value.get("default").is_some() {
+                keywords.defaults.insert(name.clone());
+            }
+        }
+        for (pattern, value) in entries(object, "patternProperties")? {
+            let pattern = self.patterns.compile(pattern, Dialect::Ecma)?;
+            let id = self.id_of(value)?;
+            keywords.pattern_properties.push((pattern, id));
+        }
+        keywords.additional_properties = self.one(object, "additionalProperties")?;
+        keywords.property_names = self.one(object, "propertyNames")?;
+        keywords.property_count = counts(object, "Properties", 0)?;
+        let required = typed(object, "required", "a list of names", names)?;
+        keywords.required = required.unwrap_or_default();
+        for key in ["dependencies", "dependentRequired", "dependentSchemas"] {
+            for (name, value) in entries(object, key)? {
+                let id = match names(value) {
+                    Some(required) => self.add(Rule::Plain(Box::new(Keywords {
+                        required,
+                        ..Keywords::default()
+                    })))?,
+                    None => self.id_of(value)?,
+                };
+                let rules = keywords.dependencies.entry(name.clone());
+                rules.or_default().push(id);
+            }
+        }
+        Ok(())
+    }
+
+    fn one(&mut self, object: &'v Object, key: &str) -> Result<Option<Id>> {
+        let id = object.get(key).map(|it| self.id_of(it));
+        id.transpose().map_err(|it| it.within(key))
+    }
+
+    fn list(&mut self, object: &'v Object, key: &str) -> Result<Option<Vec<Id>>> {
+        let list = typed(object, key, "a list", Value::as_array)?;
+        let ids = list.map(|list| list.iter().map(|it| self.id_of(it)).collect::<Result<_>>());
+        ids.transpose().map_err(|it| it.within(key))
+    }
+}
+
+/// Refuses a rule that leads back to itself without going into the value: it would never end.
+fn refuse_circles(rules: &[Rule]) -> Result<()> {
+    let next = |rule: &Rule| match rule {
+        Rule::Plain(keywords) => keywords.dependencies.values().flatten().copied().collect(),
+        Rule::All(ids) | Rule::Any(ids) | Rule::One(ids) => ids.clone(),
+        Rule::If(ids) => ids.to_vec(),
+        Rule::Not(id) | Rule::Unevaluated { inner: id, .. } => vec![*id],
+    };
+    let mut incoming = vec![0_usize; rules.len()];
+    rules.iter().flat_map(next).for_each(|id| incoming[id] += 1);
+    let mut free: Vec<Id> = (0..rules.len()).filter(|id| incoming[*id] == 0).collect();
+    while let Some(id) = free.pop() {
+        for id in next(&rules[id]) {
+            incoming[id] -= 1;
+            free.extend((incoming[id] == 0).then_some(id));
+        }
+    }
+    match incoming.iter().all(|count| *count == 0) {
+        true => Ok(()),
+        false => Err(Error::invalid("a $ref leads back to itself")),
+    }
+}
+
+/// A keyword's value, if the object has it.
+fn typed<'v, T>(
+    object: &'v Object,
+    key: &str,
+    expected: &str,
+    read: impl FnOnce(&'v Value) -> Option<T>,
+) -> Result<Option<T>> {
+    let wrong = || Error::invalid(format_args!("\"{key}\" has to be {expected}"));
+    let value = object.get(key).map(|it| read(it).ok_or_else(wrong));
+    value.transpose()
+}
+
+fn entries<'v>(
+    object: &'v Object,
+    key: &str,
+) -> Result<impl Iterator<Item = (&'v String, &'v Value)> + use<'v>> {
+    let entries = typed(object, key, "an object", Value::as_object)?;
+    Ok(entries.into_iter().flatten())
+}
+
+fn type_bits(value: &Value) -> Option<u8> {
+    let bits_of = |name: &Value| Some(types::NAMES.iter().find(|it| name == it.0)?.1);
+    match value {
+        Value::Array(names) => names.iter().try_fold(0, |all, it| Some(all | bits_of(it)?)),
+        name => bits_of(name),
+    }
+}
+
+fn names(value: &Value) -> Option<BTreeSet<String>> {
+    let names = value.as_array()?.iter();
+    names.map(|it| it.as_str().map(str::to_owned)).collect()
+}
+
+/// In draft 4 the exclusive keyword is true or false, and says how the other is meant.
+fn bounds(object: &Object, inclusive: &str, exclusive: &str) -> Result<Vec<Bound>> {
+    let flag = object.get(exclusive).and_then(Value::as_bool);
+    let bound = |key, is_exclusive| {
+        let limit = typed(object, key, "a number", Value::as_number)?.cloned();
+        Ok(limit.map(|limit| Bound {
+            limit,
+            is_exclusive,
+        }))
+    };
+    let mut bounds = Vec::from_iter(bound(inclusive, flag == Some(true))?);
+    if flag.is_none() {
+        bounds.extend(bound(exclusive, true)?);
+    }
+    Ok(bounds)
+}
+
+fn counts(object: &Object, of: &str, default_min: usize) -> Result<Counts> {
+    // 2.0 is a count, too.
+    let count = |value: &Value| identity(value).parse::<usize>().ok();
+    let read = |end| typed(object, &format!("{end}{of}"), "a count", count);
+    Ok(Counts {
+        min: read("min")?.unwrap_or(default_min),
+        max: read("max")?.unwrap_or(usize::MAX),
+    })
+}

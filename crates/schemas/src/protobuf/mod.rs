@@ -1,0 +1,12 @@
+//! Protocol Buffers. protox compiles the text, and prost-reflect reads and writes messages.
+
+mod compare;
+mod imports;
+mod print;
+mod schema;
+
+pub(crate) use compare::compare;
+pub(crate) use schema::Schema;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,594 @@
+//! Turns the documents of an XML schema into its model. A `schemaLocation` is only ever the name of a dependency.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use roxmltree::Node;
+
+use super::document;
+use super::model::{
+    ANY_TYPE, Attribute, Complex, Element, ElementId, Name, Particle, ParticleId, Processing,
+    Schema, Term, Type, TypeId, Wildcard, XS,
+};
+use super::parse_simple::{built_in, restrict};
+use super::simple::{Simple, Variety};
+use crate::pattern::Patterns;
+use crate::{Budget, Dependency, Error, Result};
+
+/// Of definitions that are made of each other. A definition that is made of itself ends here, too.
+const NESTING_MAX: usize = 64;
+/// Groups and base types are copied where they are used. A step stands for about 100 bytes.
+const STEPS: usize = 500_000;
+const NAME_BYTES_MAX: usize = 1000;
+
+pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
+    let own = document::read(text)?;
+    let others = dependencies.iter();
+    let others = others.map(|it| document::read(&it.text).map_err(|error| error.within(&it.name)));
+    let others = others.collect::<Result<Vec<_>>>()?;
+    let mut parser = Parser {
+        schema: Schema::default(),
+        globals: BTreeMap::new(),
+        substitutes: HashMap::new(),
+        spaces: HashMap::new(),
+        types: HashMap::new(),
+        built: HashMap::new(),
+        waiting: Vec::new(),
+        patterns: Patterns::default(),
+        budget: Budget::new(STEPS),
+        depth: 0,
+    };
+    parser.schema.types.push(Type::Any);
+    let space = own
+        .root_element()
+        .attribute("targetNamespace")
+        .unwrap_or_default();
+    let included = children(own.root_element()).filter(|it| kind(*it) == "include");
+    let included: Vec<_> = included
+        .filter_map(|it| it.attribute("schemaLocation"))
+        .collect();
+    parser.collect(own.root_element(), "")?;
+    for (dependency, other) in dependencies.iter().zip(&others) {
+        // A schema without a namespace takes that of the one that includes it.
+        let around = if included.contains(&dependency.name.as_str()) {
+            space
+        } else {
+            ""
+        };
+        parser.collect(other.root_element(), around)?;
+    }
+    parser.build_all()?;
+    let mut roots = children(own.root_element()).filter(|it| kind(*it) == "element");
+    Ok(Schema {
+        first_root: roots.find_map(|it| it.attribute("name")).map(str::to_owned),
+        text: text.replace("\r\n", "\n"),
+        normalised: document::normalise(&own),
+        size_bytes: parser.patterns.size_bytes + 100 * (STEPS - parser.budget.left()),
+        ..parser.schema
+    })
+}
+
+struct Parser<'a> {
+    schema: Schema,
+    /// By kind and name. Simple and complex types are both of the kind `type`.
+    globals: BTreeMap<(&'a str, Name), Node<'a, 'a>>,
+    /// The elements that may stand for an element.
+    substitutes: HashMap<Name, Vec<Node<'a, 'a>>>,
+    /// The namespace of each document, by its root.
+    spaces: HashMap<Node<'a, 'a>, Arc<str>>,
+    types: HashMap<Node<'a, 'a>, TypeId>,
+    /// Global elements, and the particles of groups.
+    built: HashMap<Node<'a, 'a>, usize>,
+    /// Elements that have no type yet, since a type may contain an element of itself.
+    waiting: Vec<(ElementId, Node<'a, 'a>)>,
+    patterns: Patterns,
+    budget: Budget,
+    depth: usize,
+}
+
+impl<'a> Parser<'a> {
+    fn collect(&mut self, root: Node<'a, 'a>, around: &str) -> Result<()> {
+        if !root.has_tag_name((XS, "schema")) {
+            return Err(Error::invalid(format_args!(
+                "its root is not \"schema\" of {XS}"
+            )));
+        }
+        if root
+            .descendants()
+            .flat_map(|it| it.namespaces())
+            .any(|it| it.uri().len() > NAME_BYTES_MAX)
+        {
+            return Err(Error::invalid("a namespace is too long"));
+        }
+        let space = root.attribute("targetNamespace").unwrap_or(around);
+        self.spaces.insert(root, space.into());
+        for node in children(root) {
+            let class = match kind(node) {
+                "simpleType" | "complexType" => "type",
+                class @ ("element" | "attribute" | "group" | "attributeGroup") => class,
+                "import" | "include" | "notation" => continue,
+                other => return Err(unexpected(other)),
+            };
+            let name = self.name_of(node, true)?;
+            if self.globals.insert((class, name.clone()), node).is_some() {
+                return Err(Error::invalid(format_args!(
+                    "the {class} {name} is defined twice"
+                )));
+            }
+            if let Some(head) = self.reference(node, "substitutionGroup")? {
+                self.substitutes.entry(head).or_default().push(node);
+            }
+        }
+        Ok(())
+    }
+
+    fn build_all(&mut self) -> Result<()> {
+        for ((class, name), node) in self.globals.clone() {
+            let built = match class {
+                "type" => self
+                    .type_of(node)
+                    .map(|id| self.schema.named_types.insert(name.clone(), id)),
+                "element" if is_true(node, "abstract") => Ok(None),
+                "element" => self
+                    .element(node, true)
+                    .map(|id| self.schema.roots.insert(name.clone(), id)),
+                "group" => self.group(node).map(Some),
+                _ => self
+                    .attributes([node].into_iter(), &mut Complex::default())
+                    .map(|()| None),
+            };
+            built.map_err(|it| it.within(&name.local))?;
+        }
+        while let Some((id, node)) = self.waiting.pop() {
+            let of = self.type_of_element(node);
+            let element = &mut self.schema.elements[id];
+            element.of = of.map_err(|it| it.within(&element.name.local))?;
+        }
+        Ok(())
+    }
+
+    fn element(&mut self, node: Node<'a, 'a>, is_global: bool) -> Result<ElementId> {
+        if let Some(id) = self.built.get(&node) {
+            return Ok(*id);
+        }
+        let fixed = node.attribute("fixed").map(str::to_owned);
+        self.schema.elements.push(Element {
+            name: self.name_of(node, is_global)?,
+            of: ANY_TYPE,
+            is_nillable: is_true(node, "nillable"),
+            has_default: fixed.is_some() || node.has_attribute("default"),
+            fixed,
+        });
+        let id = self.schema.elements.len() - 1;
+        self.built.insert(node, id);
+        self.waiting.push((id, node));
+        Ok(id)
+    }
+
+    fn type_of_element(&mut self, node: Node<'a, 'a>) -> Result<TypeId> {
+        if let Some(id) = self.declared_type(node, "type")? {
+            return Ok(id);
+        }
+        match self.reference(node, "substitutionGroup")? {
+            Some(head) => self.nested(|this| this.type_of_element(this.global("element", head)?)),
+            None => Ok(ANY_TYPE),
+        }
+    }
+
+    /// The type that an attribute of the node names, or that a child defines.
+    fn declared_type(&mut self, node: Node<'a, 'a>, key: &str) -> Result<Option<TypeId>> {
+        if let Some(name) = self.reference(node, key)? {
+            return self.type_named(name).map(Some);
+        }
+        let inner = children(node).find(|it| kind(*it).ends_with("Type"));
+        inner.map(|it| self.type_of(it)).transpose()
+    }
+
+    fn type_named(&mut self, name: Name) -> Result<TypeId> {
+        if name.is(XS, "anyType") {
+            return Ok(ANY_TYPE);
+        }
+        if let Some(id) = self.schema.named_types.get(&name) {
+            return Ok(*id);
+        }
+        let Some(simple) = built_in(&name.local).filter(|_| *name.space == *XS) else {
+            return self.type_of(self.global("type", name)?);
+        };
+        self.schema.types.push(Type::Simple(Arc::new(simple)));
+        self.schema
+            .named_types
+            .insert(name, self.schema.types.len() - 1);
+        Ok(self.schema.types.len() - 1)
+    }
+
+    fn type_of(&mut self, node: Node<'a, 'a>) -> Result<TypeId> {
+        if let Some(id) = self.types.get(&node) {
+            return Ok(*id);
+        }
+        let built = self.nested(|this| match kind(node) {
+            "simpleType" => Ok(Type::Simple(Arc::new(this.simple(node)?))),
+            _ => Ok(Type::Complex(Arc::new(this.complex(node)?))),
+        })?;
+        self.schema.types.push(built);
+        self.types.insert(node, self.schema.types.len() - 1);
+        Ok(self.schema.types.len() - 1)
+    }
+
+    fn simple(&mut self, node: Node<'a, 'a>) -> Result<Simple> {
+        let how = children(node)
+            .next()
+            .ok_or_else(|| Error::invalid("the simple type is empty"))?;
+        let variety = match kind(how) {
+            "restriction" => {
+                let base = self.declared_simple(how, "base")?;
+                return restrict(&base, children(how), &mut self.patterns, &mut self.budget);
+            }
+            "list" => Variety::List(self.declared_simple(how, "itemType")?),
+            "union" => {
+                let mut ids = Vec::new();
+                for name in how
+                    .attribute("memberTypes")
+                    .unwrap_or_default()
+                    .split_whitespace()
+                {
+                    ids.push(self.type_named(self.resolve(name, how)?)?);
+                }
+                for inner in children(how) {
+                    ids.push(self.type_of(inner)?);
+                }
+                Variety::Union(
+                    ids.into_iter()
+                        .map(|id| self.as_simple(id))
+                        .collect::<Result<_>>()?,
+                )
+            }
+            other => return Err(unexpected(other)),
+        };
+        Some(Simple::new(variety))
+            .filter(|it| it.height <= NESTING_MAX)
+            .ok_or_else(Error::too_deep)
+    }
+
+    fn declared_simple(&mut self, node: Node<'a, 'a>, key: &str) -> Result<Arc<Simple>> {
+        let id = self.declared_type(node, key)?;
+        id.map_or_else(|| Ok(Arc::new(Simple::any())), |id| self.as_simple(id))
+    }
+
+    fn as_simple(&self, id: TypeId) -> Result<Arc<Simple>> {
+        match &self.schema.types[id] {
+            Type::Simple(simple) => Ok(Arc::clone(simple)),
+            _ => Err(Error::invalid("a simple type is expected")),
+        }
+    }
+
+    fn complex(&mut self, node: Node<'a, 'a>) -> Result<Complex> {
+        let content = children(node).find(|it| kind(*it).ends_with("Content"));
+        let mut complex = Complex {
+            is_abstract: is_true(node, "abstract"),
+            is_mixed: is_true(node, "mixed") || content.is_some_and(|it| is_true(it, "mixed")),
+            ..Complex::default()
+        };
+        let Some(content) = content else {
+            self.members(node, &mut complex)?;
+            return Ok(complex);
+        };
+        let how = children(content)
+            .next()
+            .filter(|it| it.has_attribute("base"));
+        let how = how.ok_or_else(|| {
+            Error::invalid("an extension or a restriction with a base is missing")
+        })?;
+        let is_extension = kind(how) == "extension";
+        complex.base = self.declared_type(how, "base")?.unwrap_or(ANY_TYPE);
+        match &self.schema.types[complex.base] {
+            Type::Any => {}
+            Type::Simple(simple) => complex.text = Some(Arc::clone(simple)),
+            Type::Complex(base) => {
+                self.budget.spend(
+                    base.attributes
+                        .keys()
+                        .map(|it| 1 + it.local.len() / 100)
+                        .sum(),
+                )?;
+                (complex.attributes, complex.text) = (base.attributes.clone(), base.text.clone());
+                if is_extension {
+                    (complex.children, complex.any_attribute) =
+                        (base.children, base.any_attribute.clone());
+                    complex.is_mixed |= base.is_mixed;
+                }
+            }
+        }
+        if kind(content) == "complexContent" || is_extension {
+            self.members(how, &mut complex)?;
+            return Ok(complex);
+        }
+        let base = complex
+            .text
+            .take()
+            .unwrap_or_else(|| Arc::new(Simple::any()));
+        complex.text = Some(Arc::new(restrict(
+            &base,
+            children(how),
+            &mut self.patterns,
+            &mut self.budget,
+        )?));
+        self.attributes(children(how).filter(|it| is_attribute(*it)), &mut complex)?;
+        Ok(complex)
+    }
+
+    /// Adds the particle and the attributes among the children of a node.
+    fn members(&mut self, node: Node<'a, 'a>, complex: &mut Complex) -> Result<()> {
+        for child in children(node).filter(|it| !is_attribute(*it) && kind(*it) != "assert") {
+            let own = self.particle(child)?;
+            complex.children = Some(match complex.children {
+                Some(base) => self.add(1, 1, Term::Sequence(vec![base, own]))?,
+                None => own,
+            });
+        }
+        self.attributes(children(node).filter(|it| is_attribute(*it)), complex)
+    }
+
+    fn attributes(
+        &mut self,
+        nodes: impl Iterator<Item = Node<'a, 'a>>,
+        complex: &mut Complex,
+    ) -> Result<()> {
+        for node in nodes {
+            self.budget.spend(1)?;
+            let reference = self.reference(node, "ref")?;
+            match (kind(node), reference) {
+                ("anyAttribute", _) => complex.any_attribute = Some(self.wildcard(node)),
+                ("attributeGroup", reference) => {
+                    let group =
+                        reference.map_or(Ok(node), |it| self.global("attributeGroup", it))?;
+                    let members: Vec<_> = children(group).collect();
+                    self.nested(|this| this.attributes(members.into_iter(), complex))?;
+                }
+                ("attribute", reference) => self.attribute(node, reference, complex)?,
+                (other, _) => return Err(unexpected(other)),
+            }
+        }
+        Ok(())
+    }
+
+    fn attribute(
+        &mut self,
+        node: Node<'a, 'a>,
+        reference: Option<Name>,
+        complex: &mut Complex,
+    ) -> Result<()> {
+        let (name, declaration) = match reference {
+            // `xml:lang` and the like need no import.
+            Some(name) if *name.space == *roxmltree::NS_XML_URI => (name, node),
+            Some(name) => (name.clone(), self.global("attribute", name)?),
+            None => (self.name_of(node, false)?, node),
+        };
+        let of = self
+            .declared_simple(declaration, "type")
+            .map_err(|it| it.within(&name.local))?;
+        let fixed = node.attribute("fixed").or(declaration.attribute("fixed"));
+        self.budget
+            .spend((name.local.len() + fixed.map_or(0, str::len)) / 100)?;
+        let attribute = Attribute {
+            is_required: node.attribute("use") == Some("required"),
+            fixed: fixed.map(|it| of.identity(it).into()),
+            of,
+        };
+        match node.attribute("use") {
+            Some("prohibited") => complex.attributes.remove(&name),
+            _ => complex.attributes.insert(name, attribute),
+        };
+        Ok(())
+    }
+
+    fn particle(&mut self, node: Node<'a, 'a>) -> Result<ParticleId> {
+        let count = |key| match node.attribute(key).map(str::trim) {
+            None => Ok(1),
+            Some("unbounded") => Ok(u32::MAX),
+            Some(text) => {
+                (text.parse()).map_err(|_other| Error::invalid("it is no count").within(key))
+            }
+        };
+        let (min, max) = (count("minOccurs")?, count("maxOccurs")?);
+        if min > max {
+            return Err(Error::invalid("minOccurs is above maxOccurs"));
+        }
+        let term = match (kind(node), self.reference(node, "ref")?) {
+            ("element", None) => Term::Element(self.element(node, false)?),
+            ("element", Some(name)) => self.with_substitutes(name)?,
+            ("any", _) => Term::Any(self.wildcard(node)),
+            ("group", Some(name)) => Term::Sequence(vec![self.group(self.global("group", name)?)?]),
+            (how @ ("sequence" | "choice" | "all"), _) => {
+                let parts =
+                    self.nested(|this| children(node).map(|it| this.particle(it)).collect())?;
+                match how {
+                    "sequence" => Term::Sequence(parts),
+                    "choice" => Term::Choice(parts),
+                    _ => Term::All(parts),
+                }
+            }
+            (other, _) => return Err(unexpected(other)),
+        };
+        self.add(min, max, term)
+    }
+
+    fn group(&mut self, node: Node<'a, 'a>) -> Result<ParticleId> {
+        if let Some(id) = self.built.get(&node) {
+            return Ok(*id);
+        }
+        let inner = children(node)
+            .next()
+            .ok_or_else(|| Error::invalid("the group is empty"))?;
+        let id = self.nested(|this| this.particle(inner))?;
+        self.built.insert(node, id);
+        Ok(id)
+    }
+
+    /// A global element, or a choice of it and all that may stand for it.
+    fn with_substitutes(&mut self, name: Name) -> Result<Term> {
+        let (mut waiting, mut ids) = (vec![self.global("element", name)?], Vec::new());
+        while let Some(node) = waiting.pop() {
+            self.budget.spend(1)?;
+            waiting.extend(
+                self.substitutes
+                    .get(&self.name_of(node, true)?)
+                    .into_iter()
+                    .flatten(),
+            );
+            if !is_true(node, "abstract") {
+                ids.push(self.element(node, true)?);
+            }
+        }
+        if let [id] = ids[..] {
+            return Ok(Term::Element(id));
+        }
+        let choices = ids.into_iter().map(|id| self.add(1, 1, Term::Element(id)));
+        choices.collect::<Result<_>>().map(Term::Choice)
+    }
+
+    fn add(&mut self, min: u32, max: u32, term: Term) -> Result<ParticleId> {
+        self.budget.spend(1)?;
+        let particles = &mut self.schema.particles;
+        let (parts, may_be_empty) = match &term {
+            Term::Element(_) | Term::Any(_) => (&[][..], false),
+            Term::Choice(parts) => (
+                &parts[..],
+                parts.iter().any(|it| particles[*it].is_optional()),
+            ),
+            Term::Sequence(parts) | Term::All(parts) => (
+                &parts[..],
+                parts.iter().all(|it| particles[*it].is_optional()),
+            ),
+        };
+        let height = parts
+            .iter()
+            .map(|it| particles[*it].height + 1)
+            .max()
+            .unwrap_or(0);
+        if height > NESTING_MAX {
+            return Err(Error::too_deep());
+        }
+        particles.push(Particle {
+            min,
+            max,
+            term,
+            may_be_empty,
+            height,
+        });
+        Ok(particles.len() - 1)
+    }
+
+    fn wildcard(&self, node: Node<'a, 'a>) -> Wildcard {
+        let own = self.space_of(node);
+        let listed = node.attribute("namespace").unwrap_or("##any").trim();
+        let spaces = listed
+            .split_whitespace()
+            .take(32)
+            .flat_map(|word| match word {
+                "##any" => vec![],
+                "##other" => vec![&*own, ""],
+                "##targetNamespace" => vec![&*own],
+                "##local" => vec![""],
+                space => vec![space],
+            });
+        Wildcard {
+            spaces: spaces.map(str::to_owned).collect(),
+            is_negated: ["##any", "##other"].contains(&listed),
+            processing: match node.attribute("processContents") {
+                Some("skip") => Processing::Skip,
+                Some("lax") => Processing::Lax,
+                _ => Processing::Strict,
+            },
+        }
+    }
+
+    fn nested<T>(&mut self, build: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        if self.depth >= NESTING_MAX {
+            return Err(Error::invalid(
+                "a definition is made of itself, or nested too deeply",
+            ));
+        }
+        self.depth += 1;
+        let built = build(self);
+        self.depth -= 1;
+        built
+    }
+
+    fn name_of(&self, node: Node<'a, 'a>, is_global: bool) -> Result<Name> {
+        let no_name = || Error::invalid(format_args!("an {} has no name", kind(node)));
+        let by_default = format!("{}FormDefault", kind(node));
+        let form = node
+            .attribute("form")
+            .or(node.document().root_element().attribute(&*by_default));
+        Ok(Name {
+            local: node
+                .attribute("name")
+                .ok_or_else(no_name)?
+                .trim()
+                .to_owned(),
+            space: match is_global || form == Some("qualified") {
+                true => self.space_of(node),
+                false => "".into(),
+            },
+        })
+    }
+
+    fn space_of(&self, node: Node<'a, 'a>) -> Arc<str> {
+        self.spaces
+            .get(&node.document().root_element())
+            .cloned()
+            .unwrap_or_default()
+    }
+
+    fn reference(&self, node: Node<'a, 'a>, key: &str) -> Result<Option<Name>> {
+        node.attribute(key)
+            .map(|text| self.resolve(text, node))
+            .transpose()
+    }
+
+    fn resolve(&self, text: &str, at: Node<'a, 'a>) -> Result<Name> {
+        let name = Name::resolve(text, at);
+        let mut name =
+            name.ok_or_else(|| Error::invalid("its prefix is not declared").within(text))?;
+        if name.space.is_empty()
+            && !at
+                .document()
+                .root_element()
+                .has_attribute("targetNamespace")
+        {
+            name.space = self.space_of(at);
+        }
+        Ok(name)
+    }
+
+    fn global(&self, class: &'a str, name: Name) -> Result<Node<'a, 'a>> {
+        let key = (class, name);
+        let reason =
+            format_args!("the {class} is neither in the schema nor in one of its references");
+        self.globals
+            .get(&key)
+            .copied()
+            .ok_or_else(|| Error::invalid(reason).within(&key.1.to_string()))
+    }
+}
+
+fn children<'a>(node: Node<'a, 'a>) -> impl Iterator<Item = Node<'a, 'a>> {
+    node.children()
+        .filter(|it| it.is_element() && kind(*it) != "annotation")
+}
+
+fn kind<'a>(node: Node<'a, 'a>) -> &'a str {
+    node.tag_name().name()
+}
+
+fn is_attribute(node: Node<'_, '_>) -> bool {
+    ["attribute", "attributeGroup", "anyAttribute"].contains(&node.tag_name().name())
+}
+
+fn is_true(node: Node<'_, '_>, key: &str) -> bool {
+    matches!(node.attribute(key).map(str::trim), Some("true" | "1"))
+}
+
+fn unexpected(kind: &str) -> Error {
+    Error::invalid("this element is not supported here").within(kind)
+}

@@ -1,0 +1,121 @@
+//! `/subjects`: what the schema registry has, for the console.
+
+use axum::Json;
+use axum::extract::Query;
+use axum::http::StatusCode;
+use inspect::schema_text::{SchemaLine, differences, of_version};
+use registry::Call;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
+
+use crate::{ApiError, Result, Viewer};
+
+/// The subjects that the user may read.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Subjects {
+    /// Whether this broker has `schema.registry.listeners`.
+    is_on: bool,
+    subjects: Vec<SubjectSummary>,
+}
+
+/// A subject by its latest version.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct SubjectSummary {
+    subject: String,
+    version: i32,
+    id: i32,
+    schema_type: String,
+    compatibility: String,
+}
+
+/// One version of a subject.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SubjectDetail {
+    version: i64,
+    id: i64,
+    schema_type: String,
+    compatibility: String,
+    /// All that are not deleted.
+    versions: Vec<i32>,
+    /// The version that `lines` compare this one with.
+    #[schema(required)]
+    against: Option<i32>,
+    lines: Vec<SchemaLine>,
+}
+
+/// Which version to show.
+#[derive(Debug, Deserialize, IntoParams)]
+pub(super) struct Wanted {
+    /// The subject.
+    name: String,
+    /// The latest, unless it is given.
+    version: Option<i32>,
+    /// Another version, to see the differences. The one before, unless it is given.
+    against: Option<i32>,
+}
+
+/// Lists the subjects of the schema registry.
+#[utoipa::path(get, path = "/subjects", responses((status = OK, body = Subjects)))]
+pub(super) async fn subjects(viewer: Viewer) -> Result<Json<Subjects>> {
+    let is_on = viewer.has_registry();
+    let subjects = match is_on {
+        true => ask(&viewer, Call::new("GET", &["v1", "summaries"])).await?,
+        false => Vec::new(),
+    };
+    Ok(Json(Subjects { is_on, subjects }))
+}
+
+/// Shows a version of a subject, and how it differs from another.
+#[utoipa::path(get, path = "/subject", params(Wanted), responses((status = OK, body = SubjectDetail)))]
+pub(super) async fn subject(
+    viewer: Viewer,
+    Query(wanted): Query<Wanted>,
+) -> Result<Json<SubjectDetail>> {
+    let name = wanted.name.as_str();
+    let get = |number: i32| Call::new("GET", &["subjects", name, "versions", &number.to_string()]);
+    let versions: Vec<i32> =
+        ask(&viewer, Call::new("GET", &["subjects", name, "versions"])).await?;
+    let number = wanted.version.or(versions.last().copied()).unwrap_or(-1);
+    let against = wanted
+        .against
+        .or(versions.iter().copied().rfind(|it| *it < number));
+    let config = Call::new("GET", &["config", name]).with("defaultToGlobal", "true");
+    let config: Value = ask(&viewer, config).await?;
+    let shown: Value = ask(&viewer, get(number)).await?;
+    let other: Value = ask(&viewer, get(against.unwrap_or(number))).await?;
+    let text = |value: &Value, default| value.as_str().unwrap_or(default).to_owned();
+    Ok(Json(SubjectDetail {
+        version: number.into(),
+        id: shown["id"].as_i64().unwrap_or_default(),
+        schema_type: text(&shown["schemaType"], "AVRO"),
+        compatibility: text(&config["compatibilityLevel"], ""),
+        versions,
+        against,
+        lines: tokio::task::spawn_blocking(move || {
+            differences(&of_version(&other), &of_version(&shown))
+        })
+        .await?,
+    }))
+}
+
+async fn ask<T: DeserializeOwned>(viewer: &Viewer, call: Call) -> Result<T> {
+    if !viewer.has_registry() {
+        return Err(ApiError::not_found("this broker has no schema registry")
+            .hint("set schema.registry.listeners"));
+    }
+    let reply = viewer.ask_registry(call).await?;
+    let status = match reply.status {
+        200 => {
+            return serde_json::from_value(reply.body)
+                .map_err(|it| ApiError::new(StatusCode::BAD_GATEWAY, it.to_string()));
+        }
+        500.. => StatusCode::SERVICE_UNAVAILABLE,
+        other => StatusCode::from_u16(other).unwrap_or(StatusCode::BAD_GATEWAY),
+    };
+    Err(ApiError::new(status, reply.message()))
+}

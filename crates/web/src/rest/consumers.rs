@@ -1,0 +1,423 @@
+//! The routes of consumer instances.
+
+use std::future::ready;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{FromRequestParts, Path, Query};
+use axum::http::header::ACCEPT;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use client::admin::NewOffset;
+use client::group::Selection;
+use client::{Admin, ConsumerConfig, GroupConfig, IsolationLevel, OffsetSpec, Reset};
+use registry::Reply;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use types::TopicPartition;
+use utoipa::{IntoParams, ToSchema};
+
+use super::body::{Body, V2, address};
+use super::embedded::{ConsumedRecord, Embedding, Schemas};
+use super::instance::{Instance, consumer_config};
+use super::instances::{Instances, Named};
+use crate::Viewer;
+use crate::service::{Refusal, Result, respond};
+use crate::visit::for_records;
+
+const DONE: StatusCode = StatusCode::NO_CONTENT;
+const NAME_BYTES_MAX: usize = 255;
+
+/// The path of an instance.
+#[derive(Debug, Deserialize, IntoParams)]
+pub(super) struct At {
+    group: String,
+    instance: String,
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Named {
+    type Rejection = Refusal;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self> {
+        let all =
+            <(Extension<Viewer>, Extension<Instances>, Path<At>)>::from_request_parts(parts, state)
+                .await;
+        let (viewer, instances, Path(at)) =
+            all.map_err(|_malformed| Refusal::new(400, "The path has to be UTF-8"))?;
+        Ok(instances.0.named(&viewer, at.group, at.instance))
+    }
+}
+
+/// The settings of a new instance. Numbers and truth values may be strings.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(default)]
+pub(super) struct NewConsumer {
+    /// A random one, unless it is given.
+    #[serde(alias = "id")]
+    name: Option<String>,
+    /// `binary` unless it is given.
+    format: Option<String>,
+    /// `earliest`, `latest` (default) or `none`.
+    #[serde(rename = "auto.offset.reset")]
+    reset: Option<String>,
+    #[serde(rename = "auto.commit.enable", alias = "enable.auto.commit")]
+    is_auto_commit: Value,
+    #[serde(rename = "fetch.min.bytes")]
+    fetch_min_bytes: Value,
+    #[serde(rename = "consumer.request.timeout.ms")]
+    timeout_ms: Value,
+    /// `read_uncommitted` (default) or `read_committed`.
+    #[serde(rename = "isolation.level")]
+    isolation_level: Option<String>,
+}
+
+/// Where to send the requests of an instance.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct CreatedConsumer {
+    instance_id: String,
+    base_uri: String,
+}
+
+/// Topics by their names, or by a pattern.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub(super) struct Subscription {
+    topics: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    topic_pattern: Option<String>,
+}
+
+/// Some partitions.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub(super) struct Partitions {
+    partitions: Vec<OnePartition>,
+}
+
+/// A partition.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+struct OnePartition {
+    topic: String,
+    partition: i32,
+}
+
+/// Offsets in partitions.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub(super) struct Offsets {
+    /// Redpanda's clients call them `partitions`.
+    #[serde(alias = "partitions")]
+    offsets: Vec<OneOffset>,
+}
+
+/// An offset in a partition.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+struct OneOffset {
+    #[serde(flatten)]
+    of: OnePartition,
+    offset: i64,
+    metadata: Option<String>,
+}
+
+/// How long to wait, and how much to return.
+#[derive(Debug, Deserialize, IntoParams)]
+pub(super) struct Limits {
+    /// In milliseconds, 30,000 at most.
+    timeout: Option<u64>,
+    /// One record is returned even if it is larger.
+    max_bytes: Option<usize>,
+}
+
+impl OnePartition {
+    fn key(&self) -> TopicPartition {
+        TopicPartition::new(&*self.topic, self.partition)
+    }
+
+    fn of(key: &TopicPartition) -> Self {
+        Self {
+            topic: key.topic.to_string(),
+            partition: key.partition,
+        }
+    }
+}
+
+impl Partitions {
+    fn keys(&self) -> Vec<TopicPartition> {
+        self.partitions.iter().map(OnePartition::key).collect()
+    }
+}
+
+impl NewConsumer {
+    fn instance(&self, group: &str, admin: Admin) -> Result<Instance, String> {
+        let word = |text: &Option<String>| text.as_deref().map(str::to_ascii_lowercase);
+        let reset = match word(&self.reset).as_deref() {
+            None | Some("latest" | "largest") => Some(Reset::Latest),
+            Some("earliest" | "smallest") => Some(Reset::Earliest),
+            Some("none") => None,
+            Some(_) => return Err("auto.offset.reset is earliest, latest or none".to_owned()),
+        };
+        let isolation_level = match word(&self.isolation_level).as_deref() {
+            None | Some("read_uncommitted") => IsolationLevel::ReadUncommitted,
+            Some("read_committed") => IsolationLevel::ReadCommitted,
+            Some(_) => {
+                return Err("isolation.level is read_uncommitted or read_committed".to_owned());
+            }
+        };
+        let config = ConsumerConfig {
+            reset,
+            isolation_level,
+            fetch_min_bytes: setting("fetch.min.bytes", &self.fetch_min_bytes)?
+                .unwrap_or(1)
+                .max(1),
+            ..consumer_config()
+        };
+        let group = GroupConfig {
+            group_id: group.to_owned(),
+            is_auto_commit: setting("auto.commit.enable", &self.is_auto_commit)?.unwrap_or(true),
+            ..GroupConfig::default()
+        };
+        let embedding = self
+            .format
+            .as_deref()
+            .map_or(Ok(Embedding::Binary), Embedding::named)?;
+        let mut instance = Instance::new(admin, group, config, embedding);
+        instance.timeout_ms = setting("consumer.request.timeout.ms", &self.timeout_ms)?;
+        Ok(instance)
+    }
+}
+
+fn setting<T: std::str::FromStr>(name: &str, value: &Value) -> Result<Option<T>, String> {
+    let text = value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_ascii_lowercase);
+    let parsed = (!value.is_null()).then(|| text.trim().parse());
+    parsed
+        .transpose()
+        .map_err(|_other| format!("{name} cannot be {text:.40}"))
+}
+
+/// Creates a consumer instance in a group. It lives on this broker, until 5 minutes after its last request.
+#[utoipa::path(post, path = "/consumers/{group}", params(("group" = String, Path)), request_body = NewConsumer,
+    responses((status = OK, body = CreatedConsumer)))]
+pub(super) async fn create_consumer(
+    Extension(viewer): Extension<Viewer>,
+    Extension(instances): Extension<Instances>,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    Body(new, _held): Body<Option<NewConsumer>>,
+) -> Result<V2<CreatedConsumer>> {
+    let (new, seat) = (new.unwrap_or_default(), instances.seat()?);
+    let invalid = |reason| {
+        Refusal::new(
+            42204,
+            format_args!("Invalid consumer configuration: {reason}"),
+        )
+    };
+    let name = new
+        .name
+        .clone()
+        .unwrap_or_else(|| format!("rest-consumer-{:032x}", rand::random::<u128>()));
+    if !(1..=NAME_BYTES_MAX).contains(&name.len()) {
+        return Err(invalid(format!("a name has 1 to {NAME_BYTES_MAX} bytes")));
+    }
+    let admin = Admin::new(Box::pin(for_records(viewer.admin().client())).await?);
+    let instance = new.instance(&group, admin).map_err(invalid)?;
+    let base_uri = address(
+        &viewer,
+        &headers,
+        &["consumers", &group, "instances", &name],
+    );
+    instances
+        .named(&viewer, group, name.clone())
+        .start(instance, seat)?;
+    Ok(V2(CreatedConsumer {
+        instance_id: name,
+        base_uri,
+    }))
+}
+
+/// Ends an instance, after a commit if commits are automatic.
+#[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}", params(At), responses((status = NO_CONTENT)))]
+pub(super) async fn delete_consumer(named: Named) -> Result<StatusCode> {
+    named.delete().await.map(|()| DONE)
+}
+
+/// Tells the topics of an instance.
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
+    responses((status = OK, body = Subscription)))]
+pub(super) async fn subscription(named: Named) -> Result<V2<Subscription>> {
+    let topics = named.with(|it| Box::pin(ready(Ok(it.topics())))).await?;
+    Ok(V2(Subscription {
+        topics: Some(topics),
+        topic_pattern: None,
+    }))
+}
+
+/// Has an instance join its group for these topics, instead of those before.
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
+    request_body = Subscription, responses((status = NO_CONTENT)))]
+pub(super) async fn subscribe(
+    named: Named,
+    Body(wanted, _held): Body<Subscription>,
+) -> Result<StatusCode> {
+    let topics = wanted.topics.unwrap_or_default();
+    let selection = match (wanted.topic_pattern, topics.is_empty()) {
+        (None, false) => Selection::topics(topics.iter().map(String::as_str)),
+        (Some(text), true) => {
+            let pattern =
+                regex::Regex::new(&format!("^(?:{text})$")).map_err(|it| Refusal::new(422, it))?;
+            let matches = Arc::new(move |name: &str| pattern.is_match(name));
+            Selection::Pattern { text, matches }
+        }
+        _ => {
+            return Err(Refusal::new(
+                40903,
+                "A subscription has topics or a topic_pattern",
+            ));
+        }
+    };
+    named
+        .with(|it| Box::pin(it.subscribe(selection, topics)))
+        .await
+        .map(|()| DONE)
+}
+
+/// Has an instance give up all its partitions.
+#[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
+    responses((status = NO_CONTENT)))]
+pub(super) async fn unsubscribe(named: Named) -> Result<StatusCode> {
+    named.with(|it| Box::pin(it.leave())).await.map(|()| DONE)
+}
+
+/// Tells the partitions that an instance reads.
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/assignments", params(At),
+    responses((status = OK, body = Partitions)))]
+pub(super) async fn assignment(named: Named) -> Result<V2<Partitions>> {
+    let keys = named
+        .with(|it| Box::pin(ready(Ok(it.assignment()))))
+        .await?;
+    let partitions = keys.iter().map(OnePartition::of).collect();
+    Ok(V2(Partitions { partitions }))
+}
+
+/// Gives an instance these partitions, without joining the group.
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/assignments", params(At),
+    request_body = Partitions, responses((status = NO_CONTENT)))]
+pub(super) async fn assign(
+    named: Named,
+    Body(wanted, _held): Body<Partitions>,
+) -> Result<StatusCode> {
+    named
+        .with(move |it| Box::pin(it.assign(wanted.keys())))
+        .await
+        .map(|()| DONE)
+}
+
+/// Sets the offsets from which an instance reads on.
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions", params(At),
+    request_body = Offsets, responses((status = NO_CONTENT)))]
+pub(super) async fn seek(named: Named, Body(wanted, _held): Body<Offsets>) -> Result<StatusCode> {
+    let offsets = wanted
+        .offsets
+        .iter()
+        .map(|it| (it.of.key(), it.offset))
+        .collect();
+    named
+        .with(|it| Box::pin(ready(it.seek(offsets))))
+        .await
+        .map(|()| DONE)
+}
+
+/// Has an instance read on from the `beginning` or the `end` of partitions.
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions/{end}", params(At, ("end" = String, Path)),
+    request_body = Partitions, responses((status = NO_CONTENT)))]
+pub(super) async fn seek_to_end(
+    named: Named,
+    Path((_group, _instance, end)): Path<(String, String, String)>,
+    Body(wanted, _held): Body<Partitions>,
+) -> Result<StatusCode> {
+    let spec = match end.as_str() {
+        "beginning" => OffsetSpec::Earliest,
+        "end" => OffsetSpec::Latest,
+        _ => return Err(Refusal::new(404, "HTTP 404 Not Found")),
+    };
+    let sought = named.with(move |it| {
+        Box::pin(async move {
+            let offsets = it.look_up(&wanted.keys(), spec).await?;
+            it.seek(offsets)
+        })
+    });
+    sought.await.map(|()| DONE)
+}
+
+/// Tells what the group has committed: the offsets of the records that it reads next.
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/offsets", params(At),
+    request_body = Partitions, responses((status = OK, body = Offsets)))]
+pub(super) async fn committed(
+    named: Named,
+    Body(wanted, _held): Body<Option<Partitions>>,
+) -> Result<V2<Offsets>> {
+    let found = named.with(|it| {
+        let keys = wanted.map_or_else(|| it.assignment(), |wanted| wanted.keys());
+        Box::pin(async move { it.committed(&keys).await })
+    });
+    let offsets = found.await?.into_iter().map(|(key, it)| OneOffset {
+        of: OnePartition::of(&key),
+        offset: it.offset,
+        metadata: Some(it.metadata),
+    });
+    Ok(V2(Offsets {
+        offsets: offsets.collect(),
+    }))
+}
+
+/// Commits the records with these offsets, so that the group goes on after them. Without a body: all that were handed out.
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/offsets", params(At),
+    request_body = Offsets, responses((status = OK)))]
+pub(super) async fn commit(
+    named: Named,
+    Body(wanted, _held): Body<Option<Offsets>>,
+) -> Result<V2<[(); 0]>> {
+    let next = |it: OneOffset| {
+        let metadata = it.metadata.unwrap_or_default();
+        (
+            it.of.key(),
+            NewOffset {
+                metadata,
+                ..it.offset.saturating_add(1).into()
+            },
+        )
+    };
+    let offsets = wanted.filter(|it| !it.offsets.is_empty());
+    let offsets = offsets.map(|it| it.offsets.into_iter().map(next).collect());
+    named
+        .with(|it| Box::pin(it.commit(offsets)))
+        .await
+        .map(|()| V2([]))
+}
+
+/// Hands out the next records.
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/records", params(At, Limits),
+    responses((status = OK, body = Vec<ConsumedRecord>)))]
+pub(super) async fn fetch(
+    mut schemas: Schemas,
+    named: Named,
+    Query(limits): Query<Limits>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    let accepted = Embedding::in_header(&headers, ACCEPT);
+    let fetched = named.with(move |it| {
+        Box::pin(async move {
+            if accepted.is_some_and(|accepted| accepted != it.embedding) {
+                return Err(Refusal::new(
+                    40601,
+                    format_args!("This consumer has the format {}", it.embedding.name()),
+                ));
+            }
+            let records = it
+                .fetch(&mut schemas, limits.timeout, limits.max_bytes)
+                .await?;
+            Ok(respond(Reply::json(records), it.embedding.media_type()))
+        })
+    });
+    fetched.await
+}

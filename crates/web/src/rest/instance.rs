@@ -1,0 +1,309 @@
+//! One consumer of the REST proxy: a member of its group, or a reader of partitions that it was given.
+//!
+//! It reads only while a request asks, and no offset is committed beyond the records that were handed out.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use client::admin::NewOffset;
+use client::consumer::ConsumerRecord;
+use client::group::Selection;
+use client::{Admin, Consumer, ConsumerConfig, GroupConfig, GroupConsumer, OffsetSpec, Reset};
+use tokio::time::Instant;
+use types::{Offset, TopicPartition};
+
+use super::embedded::{ConsumedRecord, Embedding, Schemas};
+use crate::service::{Refusal, Result};
+
+/// Of one fetch from one broker, which an instance may hold.
+const FETCH_BYTES_MAX: i32 = 1 << 20;
+const WAIT_MAX: Duration = Duration::from_secs(30);
+/// A member that is still joining gets so much longer, so that its first answer is not always empty.
+const JOIN_WITHIN: Duration = Duration::from_secs(10);
+
+/// How long a request waits for records.
+pub(super) fn wait_of(timeout_ms: Option<u64>) -> Duration {
+    Duration::from_millis(timeout_ms.unwrap_or(1000)).min(WAIT_MAX)
+}
+
+pub(super) fn consumer_config() -> ConsumerConfig {
+    ConsumerConfig {
+        fetch_bytes_max: FETCH_BYTES_MAX,
+        decompressed_bytes_max: 32 << 20,
+        ..ConsumerConfig::default()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Instance {
+    pub(super) embedding: Embedding,
+    /// For requests that name no timeout.
+    pub(super) timeout_ms: Option<u64>,
+    admin: Admin,
+    group: GroupConfig,
+    config: ConsumerConfig,
+    reader: Reader,
+    /// Polled, and not handed out yet. The reader is not polled again before these are.
+    held: VecDeque<ConsumerRecord>,
+}
+
+#[derive(Debug)]
+enum Reader {
+    Idle,
+    /// With the topics that it has named.
+    Member(Box<GroupConsumer>, Vec<String>),
+    /// With the time of its last commit.
+    Assigned(Box<Consumer>, Instant),
+}
+
+impl Instance {
+    pub(super) fn new(
+        admin: Admin,
+        group: GroupConfig,
+        config: ConsumerConfig,
+        embedding: Embedding,
+    ) -> Self {
+        Self {
+            embedding,
+            timeout_ms: None,
+            admin,
+            group,
+            config,
+            reader: Reader::Idle,
+            held: VecDeque::new(),
+        }
+    }
+
+    /// The topics that it has named, or that its pattern has brought it.
+    pub(super) fn topics(&self) -> Vec<String> {
+        let mut topics = match &self.reader {
+            Reader::Member(_, named) if !named.is_empty() => named.clone(),
+            Reader::Member(..) => self
+                .assignment()
+                .iter()
+                .map(|it| it.topic.to_string())
+                .collect(),
+            Reader::Idle | Reader::Assigned(..) => Vec::new(),
+        };
+        topics.dedup();
+        topics
+    }
+
+    pub(super) fn assignment(&self) -> Vec<TopicPartition> {
+        let mut all: Vec<_> = match &self.reader {
+            Reader::Idle => Vec::new(),
+            Reader::Member(member, _) => member.assignment().iter().cloned().collect(),
+            Reader::Assigned(consumer, _) => consumer.assignment().cloned().collect(),
+        };
+        all.sort();
+        all
+    }
+
+    pub(super) async fn subscribe(
+        &mut self,
+        selection: Selection,
+        named: Vec<String>,
+    ) -> Result<()> {
+        if matches!(self.reader, Reader::Assigned(..)) {
+            return Err(exclusive());
+        }
+        self.leave().await?;
+        let client = self.admin.client().clone();
+        let member =
+            GroupConsumer::new(client, self.config.clone(), self.group.clone(), selection)?;
+        self.reader = Reader::Member(Box::new(member), named);
+        Ok(())
+    }
+
+    /// Reads these partitions from where the group has committed.
+    pub(super) async fn assign(&mut self, partitions: Vec<TopicPartition>) -> Result<()> {
+        if matches!(self.reader, Reader::Member(..)) {
+            return Err(exclusive());
+        }
+        self.leave().await?;
+        let spec = match self.config.reset {
+            Some(Reset::Earliest) => OffsetSpec::Earliest,
+            _ => OffsetSpec::Latest,
+        };
+        let mut starts = self.look_up(&partitions, spec).await?;
+        let committed = self.committed(&partitions).await?;
+        if self.config.reset.is_none() && committed.len() < starts.len() {
+            return Err(Refusal::new(
+                40903,
+                "A partition has no committed offset, and auto.offset.reset is none",
+            ));
+        }
+        starts.extend(
+            committed
+                .into_iter()
+                .map(|(partition, it)| (partition, it.offset)),
+        );
+        let mut consumer = Consumer::new(self.admin.client().clone(), self.config.clone());
+        starts
+            .into_iter()
+            .for_each(|(partition, offset)| consumer.assign(partition, offset));
+        self.reader = Reader::Assigned(Box::new(consumer), Instant::now());
+        Ok(())
+    }
+
+    /// Gives up all partitions, after a commit if commits are automatic.
+    pub(super) async fn leave(&mut self) -> Result<()> {
+        self.rewind();
+        let positions = self.positions();
+        match std::mem::replace(&mut self.reader, Reader::Idle) {
+            Reader::Member(member, _) => Ok(Box::pin(member.close()).await?),
+            Reader::Assigned(..) if self.group.is_auto_commit => self.commit(Some(positions)).await,
+            Reader::Idle | Reader::Assigned(..) => Ok(()),
+        }
+    }
+
+    /// # Cancel safety
+    /// Cancel-safe: records that were not returned come with the next call.
+    pub(super) async fn fetch(
+        &mut self,
+        schemas: &mut Schemas,
+        timeout_ms: Option<u64>,
+        bytes_max: Option<usize>,
+    ) -> Result<Vec<ConsumedRecord>> {
+        if self.held.is_empty() {
+            self.held = self.poll(timeout_ms.or(self.timeout_ms)).await?.into();
+        }
+        let shown = schemas
+            .show(self.held.iter(), self.embedding, bytes_max)
+            .await?;
+        self.held.drain(..shown.len());
+        Ok(shown)
+    }
+
+    async fn poll(&mut self, timeout_ms: Option<u64>) -> Result<Vec<ConsumerRecord>> {
+        if let Reader::Assigned(_, committed_at) = &mut self.reader
+            && self.group.is_auto_commit
+            && committed_at.elapsed() >= self.group.auto_commit_interval
+        {
+            *committed_at = Instant::now();
+            // As in Kafka's consumer, an automatic commit that fails is made up for by the next.
+            drop(self.commit(None).await);
+        }
+        let (wait, start) = (wait_of(timeout_ms), Instant::now());
+        match &mut self.reader {
+            Reader::Idle => Err(Refusal::new(
+                40903,
+                "The consumer has no subscription and no partitions",
+            )),
+            Reader::Assigned(consumer, _) => Ok(Box::pin(consumer.poll(wait)).await?),
+            Reader::Member(member, _) => loop {
+                let is_joining =
+                    timeout_ms.is_none() && !member.is_settled() && start.elapsed() < JOIN_WITHIN;
+                let records = Box::pin(member.poll(wait)).await?;
+                if !records.is_empty() || !is_joining {
+                    return Ok(records);
+                }
+            },
+        }
+    }
+
+    /// Commits these offsets, or those of all records that were handed out.
+    pub(super) async fn commit(
+        &mut self,
+        offsets: Option<Vec<(TopicPartition, NewOffset)>>,
+    ) -> Result<()> {
+        self.rewind();
+        let offsets = offsets.unwrap_or_else(|| self.positions());
+        match &mut self.reader {
+            _ if offsets.is_empty() => {}
+            Reader::Member(member, _) => Box::pin(member.commit_offsets(&offsets)).await?,
+            Reader::Idle | Reader::Assigned(..) => {
+                let outcomes =
+                    Box::pin(self.admin.alter_offsets(&self.group.group_id, &offsets)).await?;
+                outcomes.into_values().try_for_each(|it| it)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn committed(
+        &mut self,
+        partitions: &[TopicPartition],
+    ) -> Result<Vec<(TopicPartition, client::admin::CommittedOffset)>> {
+        let asked = [(self.group.group_id.as_str(), Some(partitions))];
+        let mut committed = Vec::new();
+        for (_, of_group) in Box::pin(self.admin.committed_offsets(&asked)).await? {
+            for (partition, offset) in of_group? {
+                committed.extend(
+                    Some(offset?)
+                        .filter(|it| it.offset >= 0)
+                        .map(|it| (partition, it)),
+                );
+            }
+        }
+        Ok(committed)
+    }
+
+    /// Where partitions begin or end.
+    pub(super) async fn look_up(
+        &mut self,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+    ) -> Result<BTreeMap<TopicPartition, Offset>> {
+        let asked: Vec<_> = partitions.iter().map(|it| (it.clone(), spec)).collect();
+        let found = Box::pin(self.admin.list_offsets(&asked, self.config.isolation_level)).await?;
+        found
+            .into_iter()
+            .map(|(partition, it)| Ok((partition, it?.offset)))
+            .collect()
+    }
+
+    pub(super) fn seek(&mut self, offsets: BTreeMap<TopicPartition, Offset>) -> Result<()> {
+        let own = self.assignment();
+        if let Some(other) = offsets.keys().find(|it| own.binary_search(it).is_err()) {
+            return Err(Refusal::new(
+                40903,
+                format_args!("No current assignment for partition {other}"),
+            ));
+        }
+        self.rewind();
+        offsets
+            .into_iter()
+            .for_each(|(partition, offset)| self.go_to(partition, offset));
+        Ok(())
+    }
+
+    /// Takes back the records that were not handed out.
+    fn rewind(&mut self) {
+        let mut firsts = BTreeMap::new();
+        for record in self.held.drain(..) {
+            firsts
+                .entry(TopicPartition::new(record.topic, record.partition))
+                .or_insert(record.offset);
+        }
+        firsts
+            .into_iter()
+            .for_each(|(partition, offset)| self.go_to(partition, offset));
+    }
+
+    fn go_to(&mut self, partition: TopicPartition, offset: Offset) {
+        match &mut self.reader {
+            Reader::Idle => {}
+            Reader::Member(member, _) => member.seek(&partition, offset),
+            Reader::Assigned(consumer, _) => consumer.assign(partition, offset),
+        }
+    }
+
+    fn positions(&self) -> Vec<(TopicPartition, NewOffset)> {
+        let position = |partition: &TopicPartition| match &self.reader {
+            Reader::Idle => None,
+            Reader::Member(member, _) => member.position(partition),
+            Reader::Assigned(consumer, _) => consumer.position(partition),
+        };
+        let all = self.assignment().into_iter();
+        all.filter_map(|it| position(&it).map(|offset| (it, offset.into())))
+            .collect()
+    }
+}
+
+fn exclusive() -> Refusal {
+    Refusal::new(
+        40903,
+        "A consumer has a subscription or assigned partitions, never both: delete its subscription first",
+    )
+}

@@ -1,0 +1,101 @@
+//! The REST proxy: version 2 of the API that Confluent's proxy and Redpanda's have, and of version 3 the clusters, topics
+//! and records. Like the console it is a Kafka client of the user who asks.
+
+#![allow(
+    unused_qualifications,
+    reason = "`utoipa::path` qualifies the types of queries"
+)]
+
+mod body;
+mod consumers;
+mod embedded;
+mod instance;
+mod instances;
+mod produce;
+mod topics;
+mod v3;
+mod v3_records;
+
+use std::sync::LazyLock;
+
+use axum::http::header::CONTENT_TYPE;
+use axum::middleware::{from_fn, from_fn_with_state};
+use axum::response::Html;
+use axum::routing::get;
+use axum::{Extension, Json, Router};
+use serde_json::{Value, json};
+use utoipa::OpenApi;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use crate::service::{self, Refusal, Room};
+use crate::{App, guard, reference};
+
+const LINKS: &str = r#"<a href="/openapi.json">openapi.json</a>"#;
+
+static DESCRIPTION: LazyLock<Value> = LazyLock::new(|| json!(routes().into_openapi()));
+
+#[derive(OpenApi)]
+#[openapi(info(
+    title = "Raudal's REST proxy",
+    version = "2 and 3",
+    description = "Records over HTTP. In version 2 the media type says how keys and values are written: \
+                   `application/vnd.kafka.FORMAT.v2+json`, with `binary` (Base64), `json`, `string`, `avro`, `jsonschema`, \
+                   `protobuf` or `xml` as the format. Where the cluster has logins, send `Authorization: Basic`. Every \
+                   refusal has an `error_code` and a `message`."
+))]
+struct Head;
+
+pub(crate) fn router(app: App) -> Router {
+    let (routes, _description) = routes().split_for_parts();
+    let style = [(CONTENT_TYPE, "text/css; charset=utf-8")];
+    routes
+        .layer(Extension(Room::default()))
+        .layer(Extension(embedded::Parsed::default()))
+        .layer(Extension(instances::Instances::default()))
+        .route_layer(from_fn_with_state(app.clone(), service::admit))
+        .route("/", get(async || Json(json!({}))))
+        .route(
+            "/api",
+            get(async || Html(reference::page(&DESCRIPTION, LINKS))),
+        )
+        .route("/api/style.css", get((style, reference::STYLE)))
+        .route("/openapi.json", get(async || Json(&*DESCRIPTION)))
+        .fallback(async || Refusal::new(404, "HTTP 404 Not Found"))
+        .layer(from_fn(guard::everything))
+        .with_state(app)
+}
+
+fn routes() -> OpenApiRouter<App> {
+    OpenApiRouter::with_openapi(Head::openapi())
+        .routes(routes!(topics::brokers))
+        .routes(routes!(topics::topics))
+        .routes(routes!(topics::topic, produce::produce))
+        .routes(routes!(topics::partitions))
+        .routes(routes!(topics::partition, produce::produce_to_partition))
+        .routes(routes!(topics::partition_offsets))
+        .routes(routes!(topics::partition_records))
+        .routes(routes!(consumers::create_consumer))
+        .routes(routes!(consumers::delete_consumer))
+        .routes(routes!(
+            consumers::subscription,
+            consumers::subscribe,
+            consumers::unsubscribe
+        ))
+        .routes(routes!(consumers::assignment, consumers::assign))
+        .routes(routes!(consumers::seek))
+        .routes(routes!(consumers::seek_to_end))
+        .routes(routes!(consumers::committed, consumers::commit))
+        .routes(routes!(consumers::fetch))
+        .routes(routes!(v3::list_clusters))
+        .routes(routes!(v3::get_cluster))
+        .routes(routes!(v3::list_brokers))
+        .routes(routes!(v3::get_broker))
+        .routes(routes!(v3::list_topics, v3::create_topic))
+        .routes(routes!(v3::get_topic, v3::grow_topic, v3::delete_topic))
+        .routes(routes!(v3::list_partitions))
+        .routes(routes!(v3::get_partition))
+        .routes(routes!(v3::list_configs))
+        .routes(routes!(v3::get_config, v3::set_config, v3::reset_config))
+        .routes(routes!(v3_records::produce_records))
+}

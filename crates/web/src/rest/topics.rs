@@ -1,0 +1,225 @@
+//! Brokers, topics and partitions, as version 2 shows them, and records from an offset on.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::extract::{Path, Query};
+use axum::http::HeaderMap;
+use axum::http::header::ACCEPT;
+use axum::response::Response;
+use client::admin::{Resource, ResourceKind};
+use client::metadata::Partition;
+use client::{Admin, Consumer, ConsumerConfig, Error, IsolationLevel, OffsetSpec};
+use registry::Reply;
+use serde::{Deserialize, Serialize};
+use types::TopicPartition;
+use utoipa::{IntoParams, ToSchema};
+
+use super::body::V2;
+use super::embedded::{ConsumedRecord, Embedding, Schemas};
+use super::instance::{consumer_config, wait_of};
+use super::instances::Instances;
+use crate::Viewer;
+use crate::service::{Result, respond};
+use crate::visit::for_records;
+
+/// The ids of the brokers that serve.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct BrokerIds {
+    brokers: Vec<i32>,
+}
+
+/// A topic.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct TopicView {
+    name: String,
+    /// Empty for a user who may not see them.
+    configs: BTreeMap<String, Option<String>>,
+    partitions: Vec<PartitionView>,
+}
+
+/// A partition.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct PartitionView {
+    partition: i32,
+    leader: i32,
+    replicas: Vec<ReplicaView>,
+}
+
+/// A replica.
+#[derive(Debug, Serialize, ToSchema)]
+struct ReplicaView {
+    broker: i32,
+    leader: bool,
+    in_sync: bool,
+}
+
+/// The offsets that a partition has.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct OffsetRange {
+    beginning_offset: i64,
+    /// That of the next record.
+    end_offset: i64,
+}
+
+/// Which records to read.
+#[derive(Debug, Deserialize, IntoParams)]
+pub(super) struct From {
+    offset: i64,
+    /// How long to wait for a record, in milliseconds.
+    timeout: Option<u64>,
+    /// One record is returned even if it is larger.
+    max_bytes: Option<usize>,
+}
+
+/// Lists the brokers.
+#[utoipa::path(get, path = "/brokers", responses((status = OK, body = BrokerIds)))]
+pub(super) async fn brokers(Extension(viewer): Extension<Viewer>) -> Result<V2<BrokerIds>> {
+    let all = viewer.admin().describe_cluster().await?.brokers.into_iter();
+    let brokers = all
+        .filter(|it| it.is_fenced != Some(true))
+        .map(|it| it.broker.id)
+        .collect();
+    Ok(V2(BrokerIds { brokers }))
+}
+
+/// Lists the names of the topics.
+#[utoipa::path(get, path = "/topics", responses((status = OK, body = Vec<String>)))]
+pub(super) async fn topics(Extension(viewer): Extension<Viewer>) -> Result<V2<Vec<String>>> {
+    let cluster = viewer.admin().client().all_topics().await?;
+    let shown = cluster.topics.values().filter(|it| !it.is_internal);
+    let mut names: Vec<_> = shown.map(|it| it.name.to_string()).collect();
+    names.sort();
+    Ok(V2(names))
+}
+
+/// Describes a topic.
+#[utoipa::path(get, path = "/topics/{topic}", params(("topic" = String, Path)), responses((status = OK, body = TopicView)))]
+pub(super) async fn topic(
+    Extension(viewer): Extension<Viewer>,
+    Path(name): Path<String>,
+) -> Result<V2<TopicView>> {
+    let topic = viewer.admin().client().fresh_topic(&name).await?;
+    let configs = match viewer
+        .admin()
+        .describe_configs(&resource(&name), false)
+        .await
+    {
+        Err(error) if error.code() == Some(types::ErrorCode::TopicAuthorizationFailed) => {
+            Vec::new()
+        }
+        configs => configs?,
+    };
+    Ok(V2(TopicView {
+        name,
+        configs: configs.into_iter().map(|it| (it.name, it.value)).collect(),
+        partitions: topic.partitions.iter().map(view).collect(),
+    }))
+}
+
+/// Lists the partitions of a topic.
+#[utoipa::path(get, path = "/topics/{topic}/partitions", params(("topic" = String, Path)),
+    responses((status = OK, body = Vec<PartitionView>)))]
+pub(super) async fn partitions(
+    Extension(viewer): Extension<Viewer>,
+    Path(name): Path<String>,
+) -> Result<V2<Vec<PartitionView>>> {
+    let topic = viewer.admin().client().fresh_topic(&name).await?;
+    Ok(V2(topic.partitions.iter().map(view).collect()))
+}
+
+/// Describes a partition.
+#[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}",
+    params(("topic" = String, Path), ("partition" = i32, Path)), responses((status = OK, body = PartitionView)))]
+pub(super) async fn partition(
+    Extension(viewer): Extension<Viewer>,
+    Path((name, index)): Path<(String, i32)>,
+) -> Result<V2<PartitionView>> {
+    Ok(V2(view(&find(viewer.admin(), &name, index).await?)))
+}
+
+/// Tells where a partition begins and ends.
+#[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}/offsets",
+    params(("topic" = String, Path), ("partition" = i32, Path)), responses((status = OK, body = OffsetRange)))]
+pub(super) async fn partition_offsets(
+    Extension(viewer): Extension<Viewer>,
+    Path((name, index)): Path<(String, i32)>,
+) -> Result<V2<OffsetRange>> {
+    find(viewer.admin(), &name, index).await?;
+    let offset = async |spec| {
+        let asked = [(TopicPartition::new(&*name, index), spec)];
+        let mut found = viewer
+            .admin()
+            .list_offsets(&asked, IsolationLevel::ReadUncommitted)
+            .await?;
+        found
+            .pop_first()
+            .map_or(Err(Error::Closed), |(_, found)| Ok(found?.offset))
+    };
+    Ok(V2(OffsetRange {
+        beginning_offset: Box::pin(offset(OffsetSpec::Earliest)).await?,
+        end_offset: Box::pin(offset(OffsetSpec::Latest)).await?,
+    }))
+}
+
+/// Reads records of a partition without a consumer instance. `Accept` names the format; `binary` unless it does.
+#[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}/records",
+    params(("topic" = String, Path), ("partition" = i32, Path), From), responses((status = OK, body = Vec<ConsumedRecord>)))]
+pub(super) async fn partition_records(
+    mut schemas: Schemas,
+    Extension(instances): Extension<Instances>,
+    Path((name, index)): Path<(String, i32)>,
+    Query(from): Query<From>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    find(schemas.viewer.admin(), &name, index).await?;
+    let _seat = instances.seat()?;
+    // A fetch that waits would hold up the other requests on the user's connections.
+    let client = Box::pin(for_records(schemas.viewer.admin().client())).await?;
+    let config = ConsumerConfig {
+        reset: None,
+        ..consumer_config()
+    };
+    let mut consumer = Consumer::new(client, config);
+    consumer.assign(TopicPartition::new(name, index), from.offset);
+    let wait = wait_of(from.timeout).max(Duration::from_millis(100));
+    let records = Box::pin(consumer.poll(wait)).await?;
+    let embedding = Embedding::in_header(&headers, ACCEPT).unwrap_or(Embedding::Binary);
+    let shown = schemas
+        .show(records.iter(), embedding, from.max_bytes)
+        .await?;
+    Ok(respond(Reply::json(shown), embedding.media_type()))
+}
+
+pub(super) fn resource(topic: &str) -> Resource {
+    Resource {
+        kind: ResourceKind::Topic,
+        name: topic.to_owned(),
+    }
+}
+
+pub(super) async fn find(admin: &Admin, name: &str, index: i32) -> Result<Partition, Error> {
+    let topic = admin.client().fresh_topic(name).await?;
+    topic
+        .partition(index)
+        .cloned()
+        .ok_or_else(|| Error::NoSuchPartition {
+            topic: name.to_owned(),
+            partition: index,
+            count: topic.partitions.len(),
+        })
+}
+
+fn view(partition: &Partition) -> PartitionView {
+    let replica = |broker: &i32| ReplicaView {
+        broker: *broker,
+        leader: *broker == partition.leader,
+        in_sync: partition.isr.contains(broker),
+    };
+    PartitionView {
+        partition: partition.index,
+        leader: partition.leader,
+        replicas: partition.replicas.iter().map(replica).collect(),
+    }
+}
