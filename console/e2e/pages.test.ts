@@ -42,7 +42,10 @@ const VIEWS: Record<string, View> = {
 };
 
 beforeAll(async () => {
-  const fields = [{ name: 'nombre', type: 'string' }, { name: 'pais', type: 'string', doc: '<b>país</b>', default: '' }];
+  const fields = [
+    { name: 'nombre', type: 'string' },
+    { name: 'pais', type: 'string', doc: '<b>país</b>', default: '' },
+  ];
   for (const count of [1, 2]) {
     const schema = JSON.stringify({ type: 'record', name: 'Ciudad', fields: fields.slice(0, count) });
     await cluster.fed(schema, 'registry', 'schema', 'register', 'ciudades-value', '-');

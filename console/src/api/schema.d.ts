@@ -20,6 +20,7 @@ export type GroupSummary = GroupFacts & {
   members: number | null;
 };
 export type TimestampType = 'create' | 'append';
+export type LineChange = 'same' | 'removed' | 'added';
 export type Payload =
   | string
   | {
@@ -367,6 +368,10 @@ export interface ResetPartition {
   partition: number;
   topic: string;
 }
+export interface SchemaLine {
+  change: LineChange;
+  text: string;
+}
 export interface SearchEnd {
   next: string | null;
   previous: string | null;
@@ -388,6 +393,26 @@ export interface Session {
   reason?: string | null;
   user: string | null;
   version: string;
+}
+export interface SubjectDetail {
+  against: number | null;
+  compatibility: string;
+  id: number;
+  lines: SchemaLine[];
+  schemaType: string;
+  version: number;
+  versions: number[];
+}
+export interface SubjectSummary {
+  compatibility: string;
+  id: number;
+  schemaType: string;
+  subject: string;
+  version: number;
+}
+export interface Subjects {
+  isOn: boolean;
+  subjects: SubjectSummary[];
 }
 export interface TopicFacts {
   cleanupPolicy: string | null;

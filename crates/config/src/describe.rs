@@ -314,7 +314,11 @@ mod tests {
     #[test]
     fn a_broker_lists_the_same_keys_as_kafka_and_its_own() {
         let entries = described("", "", "");
-        let is_ours = |name: &str| name.starts_with("raudal.") || name.starts_with("http.");
+        let is_ours = |name: &str| {
+            ["raudal.", "http.", "schema.registry.", "rest.proxy."]
+                .iter()
+                .any(|it| name.starts_with(it))
+        };
         let kafkas = entries.iter().filter(|entry| !is_ours(&entry.name));
         assert_eq!(kafkas.count(), 350);
         assert!(entries.iter().any(|it| it.name == "raudal.broker.drain"));

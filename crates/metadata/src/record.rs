@@ -64,8 +64,8 @@ impl Kind {
             Self::BrokerChange(_) => 1,
             // 1: `created_at_level`.
             Self::Topic(_) => 1,
-            // 1 to 6: levels 2 to 7 of `raudal.version`.
-            Self::FeatureLevel(_) => 6,
+            // 1 to 7: levels 2 to 8 of `raudal.version`.
+            Self::FeatureLevel(_) => 7,
             _ => 0,
         }
     }

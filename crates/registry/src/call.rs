@@ -133,7 +133,7 @@ pub struct Bundle {
     pub(crate) schema: Arc<str>,
     /// The name and the text of all that it refers to, each after those that it refers to itself.
     pub(crate) dependencies: Vec<(String, Arc<str>)>,
-    /// Those that have it and have not deleted it, without their context. A subject that is associated with a topic is also
+    /// Those that have it and have not deleted it, and their aliases, without their context. A subject that is associated with a topic is also
     /// there as `TOPIC-key` or `TOPIC-value`.
     pub subjects: BTreeSet<String>,
     /// Whether rules encrypt or compress the whole payload.

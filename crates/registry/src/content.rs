@@ -177,6 +177,20 @@ pub(crate) trait Layered: Clone {
     }
 }
 
+impl Metadata {
+    /// Whether they are equal but for the property that names the version. None is like empty ones.
+    pub(crate) fn are_alike(one: Option<&Self>, other: Option<&Self>) -> bool {
+        let empty = Self::default();
+        let [one, other] = [one, other].map(|it| it.unwrap_or(&empty));
+        let [own, others] = [one, other].map(|it| {
+            it.properties
+                .iter()
+                .filter(|(key, _)| *key != VERSION_PROPERTY)
+        });
+        own.eq(others) && (&one.tags, &one.sensitive) == (&other.tags, &other.sensitive)
+    }
+}
+
 impl Layered for Metadata {
     fn under(mut self, upper: &Self) -> Self {
         self.tags.extend(upper.tags.clone());

@@ -22,7 +22,7 @@ pub use record::Record;
 pub use state::State;
 
 /// The topic that keeps the state.
-pub const TOPIC: &str = "_schemas";
+pub const TOPIC: &str = types::SCHEMAS_TOPIC;
 
 #[cfg(test)]
 mod tests;

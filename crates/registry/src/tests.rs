@@ -1,1 +1,405 @@
+use std::collections::BTreeMap;
 
+use proptest::prelude::*;
+use security::acl::Guard;
+use serde_json::{Value, json};
+
+use crate::{Call, Record, State, decide};
+
+/// A registry with its log.
+#[derive(Default)]
+struct Bench {
+    state: State,
+    log: Vec<Record>,
+}
+
+impl Bench {
+    /// The body of the reply to `METHOD /path?query`, or the code of the refusal.
+    fn ask(&mut self, line: &str, body: Value) -> Value {
+        let (method, target) = line.split_once(" /").unwrap();
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let path: Vec<_> = path.split('/').filter(|it| !it.is_empty()).collect();
+        let pairs = query.split('&').filter_map(|it| it.split_once('='));
+        let mut call = pairs.fold(Call::new(method, &path), |call, (name, value)| {
+            call.with(name, value)
+        });
+        call.body = body.to_string();
+        let decision = decide(&self.state, &call, Guard::OPEN);
+        assert!(decision.records.is_empty() || call.may_change(), "{line}");
+        decision.records.into_iter().for_each(|it| self.append(it));
+        match decision.reply.status {
+            ..300 => decision.reply.body,
+            _ => decision.reply.body["error_code"].clone(),
+        }
+    }
+
+    fn get(&mut self, line: &str) -> Value {
+        self.ask(line, Value::Null)
+    }
+
+    /// The id, or the code of the refusal.
+    fn register(&mut self, subject: &str, body: Value) -> Value {
+        let reply = self.ask(&format!("POST /subjects/{subject}/versions"), body);
+        reply.get("id").unwrap_or(&reply).clone()
+    }
+
+    fn append(&mut self, record: Record) {
+        assert!(
+            self.state.replay(
+                record.key.as_bytes(),
+                record.value.as_deref().map(str::as_bytes)
+            ),
+            "{record:?}"
+        );
+        self.log.push(record);
+    }
+
+    fn append_json(&mut self, key: &str, value: Value) {
+        let (key, value) = (key.to_owned(), Some(value.to_string()));
+        self.append(Record { key, value });
+    }
+
+    /// What a new leader makes of the log after compaction, when the tombstones are gone, too.
+    fn compacted(&self) -> Self {
+        let last: BTreeMap<_, _> = self
+            .log
+            .iter()
+            .enumerate()
+            .map(|(at, it)| (&it.key, at))
+            .collect();
+        let kept = self
+            .log
+            .iter()
+            .enumerate()
+            .filter(|(at, it)| last[&it.key] == *at && it.value.is_some());
+        let mut other = Self::default();
+        kept.for_each(|(_, it)| other.append(it.clone()));
+        other
+    }
+}
+
+/// A record with these fields; those that end with `?` have a default.
+fn avro(fields: &str) -> Value {
+    let field = |it: &str| match it.strip_suffix('?') {
+        Some(name) => json!({ "name": name, "type": "int", "default": 0 }),
+        None => json!({ "name": it, "type": "int" }),
+    };
+    let fields: Value = fields.split_whitespace().map(field).collect();
+    json!({ "schema": format!("{:#}", json!({ "type": "record", "name": "R", "fields": fields })) })
+}
+
+fn with(mut body: Value, key: &str, value: Value) -> Value {
+    body[key] = value;
+    body
+}
+
+#[test]
+fn each_level_compares_with_its_versions_in_its_directions() {
+    // The candidates: fits both; cannot read version 1; version 1 cannot read it; cannot read either; neither can read it.
+    let candidates = ["k a? b? c?", "k a? b", "k b?", "k a? b? c", "a? b?"];
+    for (level, taken) in [
+        ("NONE", "yyyyy"),
+        ("BACKWARD", "yyyny"),
+        ("BACKWARD_TRANSITIVE", "ynyny"),
+        ("FORWARD", "yyyyn"),
+        ("FORWARD_TRANSITIVE", "yynyn"),
+        ("FULL", "yyynn"),
+        ("FULL_TRANSITIVE", "ynnnn"),
+    ] {
+        for (candidate, taken) in candidates.iter().zip(taken.chars()) {
+            let mut bench = Bench::default();
+            assert_eq!(
+                [
+                    bench.register("s", avro("k a")),
+                    bench.register("s", avro("k a? b?"))
+                ],
+                [1, 2]
+            );
+            let set = bench.ask(
+                "PUT /config/s",
+                json!({ "compatibility": level.to_lowercase() }),
+            );
+            assert_eq!(set, json!({ "compatibility": level }));
+            let verdict = bench.ask("POST /compatibility/subjects/s/versions", avro(candidate));
+            assert_eq!(
+                verdict,
+                json!({ "is_compatible": taken == 'y' }),
+                "{level}: {candidate}"
+            );
+            assert_eq!(
+                bench.register("s", avro(candidate)),
+                if taken == 'y' { 3 } else { 409 }
+            );
+        }
+    }
+}
+
+#[test]
+fn an_equal_schema_has_one_id_and_deletion_takes_two_steps() {
+    let mut bench = Bench::default();
+    assert_eq!(
+        ["s", "s", "t"].map(|it| bench.register(it, avro("a"))),
+        [1, 1, 1]
+    );
+    assert_eq!(bench.register("s", avro("a b?")), 2);
+    for (line, expected) in [
+        ("GET /schemas/ids/1/subjects", json!(["s", "t"])),
+        ("GET /subjects?limit=-1&offset=1", json!(["t"])),
+        ("GET /schemas/ids/3", json!(40403)),
+        ("GET /subjects/u/versions", json!(40401)),
+        ("GET /subjects/s/versions/3", json!(40402)),
+        ("GET /subjects/s/versions/0", json!(42202)),
+        ("GET /config/s", json!(40408)),
+        (
+            "GET /config/s?defaultToGlobal=True",
+            json!({ "compatibilityLevel": "BACKWARD" }),
+        ),
+        ("GET /mode/s", json!(40409)),
+        ("GET /dek-registry", json!(404)),
+        ("DELETE /subjects/s/versions/2?permanent=true", json!(40407)),
+        ("DELETE /subjects/s/versions/latest", json!(2)),
+        ("DELETE /subjects/s/versions/2", json!(40406)),
+        ("GET /subjects/s/versions?deleted=true", json!([1, 2])),
+        (
+            "GET /schemas/ids/2/versions?deleted=true",
+            json!([{ "subject": "s", "version": 2 }]),
+        ),
+        ("DELETE /subjects/s?permanent=true", json!(40405)),
+        ("DELETE /subjects/s", json!([1])),
+        ("DELETE /subjects/s", json!(40404)),
+        ("GET /subjects", json!(["t"])),
+        ("DELETE /subjects/s?permanent=true", json!([1, 2])),
+        ("GET /schemas/ids/2", json!(40403)),
+    ] {
+        assert_eq!(bench.get(line), expected, "{line}");
+    }
+    assert!(bench.get("GET /schemas/ids/1").get("schemaType").is_none());
+    assert_eq!(
+        bench.compacted().register("s", avro("c")),
+        3,
+        "2 is never given again"
+    );
+}
+
+#[test]
+fn records_are_those_of_other_registries_in_both_directions() {
+    let mut bench = Bench::default();
+    bench.register(":.eu:s", json!({ "schema": "{\"type\": \"string\"}" }));
+    bench.ask("PUT /config", json!({ "compatibility": "FULL" }));
+    bench.get("DELETE /subjects/:.eu:s");
+    let written: Vec<_> = bench
+        .log
+        .iter()
+        .map(|it| format!("{} {}", it.key, it.value.as_ref().unwrap()))
+        .collect();
+    let expected = [
+        r#"{"keytype":"CONTEXT","tenant":"default","context":".eu","magic":0} {"tenant":"default","context":".eu"}"#,
+        r#"{"keytype":"SCHEMA","subject":":.eu:s","version":1,"magic":1} {"subject":":.eu:s","version":1,"id":1,"schema":"\"string\"","deleted":false}"#,
+        r#"{"keytype":"CONFIG","subject":null,"magic":0} {"compatibilityLevel":"FULL"}"#,
+        r#"{"keytype":"DELETE_SUBJECT","subject":":.eu:s","magic":0} {"subject":":.eu:s","version":1}"#,
+    ];
+    assert_eq!(written, expected);
+    let theirs = "syntax = \"proto3\";\n\nmessage M {\n  N n = 1;\n\n  message N {}\n}\n";
+    let value = json!({ "subject": "p", "version": 4, "id": 70, "schemaType": "PROTOBUF", "schema": theirs, "ts": 1, "md5": null });
+    bench.append_json(
+        r#"{"magic":0,"version":4,"subject":"p","keytype":"SCHEMA"}"#,
+        value,
+    );
+    assert!(
+        !bench.state.replay(br#"{"keytype":"KEK"}"#, None) && !bench.state.replay(b"\xff", None)
+    );
+    let same = json!({ "schemaType": "PROTOBUF", "schema": theirs.replace('\n', " "), "references": null });
+    assert_eq!(
+        [bench.register("p", same), bench.register("q", avro("a"))],
+        [70, 71]
+    );
+}
+
+#[test]
+fn contexts_have_ids_of_their_own_and_a_guid_is_the_same_in_all() {
+    let mut bench = Bench::default();
+    let ids = [("s", "a"), (":.eu:s", "b"), (":.eu:t", "a")]
+        .map(|(name, it)| bench.register(name, avro(it)));
+    assert_eq!(ids, [1, 1, 2]);
+    assert_eq!(bench.get("GET /contexts"), json!([".", ".eu"]));
+    assert_eq!(
+        bench.get("GET /contexts/.eu/subjects"),
+        json!([":.eu:s", ":.eu:t"])
+    );
+    assert_eq!(bench.get("GET /schemas/ids/2"), 40403);
+    let found = bench.get("GET /schemas/ids/2?subject=t");
+    let ids = bench.get(&format!(
+        "GET /schemas/guids/{}/ids",
+        found["guid"].as_str().unwrap()
+    ));
+    assert_eq!(
+        ids,
+        json!([{ "context": ".", "id": 1 }, { "context": ".eu", "id": 2 }])
+    );
+    assert_eq!(bench.get("DELETE /contexts/.eu"), 42211);
+}
+
+#[test]
+fn what_is_referred_to_stays_and_a_circle_is_refused() {
+    let mut bench = Bench::default();
+    let referring = |subject: &str| {
+        let references = json!([{ "name": subject, "subject": subject, "version": -1 }]);
+        json!({ "schemaType": "JSON", "schema": json!({ "$ref": subject }).to_string(), "references": references })
+    };
+    assert_eq!(bench.register("b", referring("a")), 42201);
+    assert_eq!(
+        bench.register("a", json!({ "schemaType": "JSON", "schema": "{}" })),
+        1
+    );
+    assert_eq!(bench.register("b", referring("a")), 2);
+    assert_eq!(
+        bench.get("GET /subjects/a/versions/1/referencedby"),
+        json!([2])
+    );
+    assert_eq!(bench.get("DELETE /subjects/a"), 42206);
+    let mut circle = with(with(referring("z"), "subject", json!("z")), "id", json!(9));
+    (circle["version"], circle["references"][0]["version"]) = (json!(1), json!(1));
+    bench.append_json(
+        r#"{"keytype":"SCHEMA","subject":"z","version":1,"magic":1}"#,
+        circle,
+    );
+    assert_eq!(bench.register("c", referring("z")), 42201);
+    let chain = (0..60).map(|at| {
+        bench.register(
+            &format!("b{}", "x".repeat(at + 1)),
+            referring(&format!("b{}", "x".repeat(at))),
+        )
+    });
+    assert_eq!(chain.take_while(|it| *it != 42201).count(), 49);
+}
+
+#[test]
+fn an_import_keeps_ids_and_read_only_takes_nothing_new() {
+    let mut bench = Bench::default();
+    let numbered = |fields, id| with(with(avro(fields), "id", json!(id)), "version", json!(5));
+    assert_eq!(bench.register("s", numbered("a", 40)), 42205);
+    bench.ask("PUT /mode", json!({ "mode": "IMPORT" }));
+    assert_eq!(
+        [
+            bench.register("s", numbered("a", 40)),
+            bench.register("t", numbered("b", 40))
+        ],
+        [40, 42205]
+    );
+    bench.ask("PUT /mode", json!({ "mode": "READONLY" }));
+    assert_eq!(
+        [
+            bench.register("s", avro("a")),
+            bench.register("s", avro("a b?"))
+        ],
+        [40, 42205]
+    );
+    assert_eq!(bench.ask("PUT /mode", json!({ "mode": "IMPORT" })), 42205);
+    bench.get("DELETE /mode");
+    assert_eq!(bench.register("s", avro("a b?")), 41);
+    assert_eq!(bench.get("GET /subjects/s/versions"), json!([5, 6]));
+}
+
+#[test]
+fn metadata_is_inherited_and_separates_groups_of_versions() {
+    let mut bench = Bench::default();
+    let major = |body, number: &str| {
+        with(
+            body,
+            "metadata",
+            json!({ "properties": { "major": number } }),
+        )
+    };
+    bench.ask(
+        "PUT /config/s",
+        json!({ "compatibilityGroup": "major", "normalize": true }),
+    );
+    assert_eq!(
+        [major(avro("a"), "1"), avro("a b?"), avro("a b?"), avro("c")]
+            .map(|it| bench.register("s", it)),
+        [1, 2, 2, 409]
+    );
+    assert_eq!(bench.register("s", major(avro("c"), "2")), 3);
+    assert_eq!(
+        bench.get("GET /subjects/s/metadata?key=major&value=1")["version"],
+        2
+    );
+    let rules = json!({ "domainRules": [{ "name": "r", "type": "CEL", "mode": "UPGRADE" }] });
+    assert_eq!(
+        bench.register("s", with(avro("c"), "ruleSet", rules)),
+        42210
+    );
+}
+
+#[test]
+fn records_of_a_topic_are_validated_by_its_alias() {
+    let mut bench = Bench::default();
+    bench.register("common", avro("a"));
+    bench.ask("PUT /config/t-value", json!({ "alias": "common" }));
+    assert_eq!(bench.register("t-value", avro("a")), 1);
+    assert_eq!(
+        bench.get("GET /v1/bundles/1")["subjects"],
+        json!(["common", "t-value"])
+    );
+}
+
+#[test]
+fn a_strong_association_owns_its_subject() {
+    let mut bench = Bench::default();
+    let parts = json!([{ "associationType": "key", "schema": avro("k") }, { "schema": avro("v") }]);
+    let wanted = json!({ "resourceName": "t", "resourceNamespace": "c", "resourceId": "1", "associations": parts });
+    assert_eq!(
+        bench.ask("POST /associations", wanted.clone()),
+        bench.ask("POST /associations", wanted)
+    );
+    assert_eq!(
+        bench.get("GET /associations/resources/-/t?associationType=value")[0]["subject"],
+        ":.c:t-value"
+    );
+    assert_eq!(bench.get("GET /subjects/:.c:t-value/versions/1")["id"], 2);
+    assert_eq!(bench.register(":.c:t-value", avro("v w?")), 40908);
+    assert_eq!(bench.get("DELETE /subjects/:.c:t-key"), 40904);
+    bench.get("DELETE /associations/resources/1?cascadeLifecycle=true");
+    assert_eq!(bench.get("GET /subjects?deleted=true"), json!([]));
+}
+
+#[test]
+fn a_megabyte_is_refused_and_ten_thousand_subjects_are_listed() {
+    let mut bench = Bench::default();
+    for size in [1_000_000, 999_900] {
+        let schema = json!({ "type": "int", "doc": "x".repeat(size) }).to_string();
+        assert_eq!(bench.register("s", json!({ "schema": schema })), 42209);
+    }
+    for at in 0..10_000 {
+        assert_eq!(
+            bench.register(&format!("s{at}"), json!({ "schema": "\"int\"" })),
+            1
+        );
+    }
+    assert_eq!(bench.get("GET /subjects").as_array().unwrap().len(), 10_000);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, rng_seed: prop::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn compaction_changes_no_answer_and_no_id_gets_a_second_schema(steps in prop::collection::vec((0..7, 0..2_usize, 1..4), 0..40)) {
+        let (mut bench, mut given) = (Bench::default(), BTreeMap::new());
+        for (step, subject, number) in steps {
+            let subject = ["s", "t"][subject];
+            match step {
+                0 | 1 => {
+                    let id = bench.register(subject, avro(&format!("f{number}?"))).to_string();
+                    prop_assert_eq!(*given.entry(id).or_insert(number), number);
+                }
+                2 | 3 => drop(bench.get(&format!("DELETE /subjects/{subject}/versions/{number}?permanent={}", step == 3))),
+                4 | 5 => drop(bench.get(&format!("DELETE /subjects/{subject}?permanent={}", step == 5))),
+                _ => {
+                    let (mut other, all) = (bench.compacted(), "GET /schemas?deleted=true");
+                    prop_assert_eq!(other.get(all), bench.get(all));
+                    bench = other;
+                }
+            }
+        }
+    }
+}

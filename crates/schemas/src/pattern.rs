@@ -10,6 +10,8 @@ use crate::{Budget, Error, Result};
 /// Of one compiled pattern, and of all patterns of a schema.
 const PATTERN_BYTES_MAX: usize = 2 << 20;
 const SCHEMA_BYTES_MAX: usize = 16 << 20;
+/// Of its text. A class of two characters may take 6 KiB before the limit above is looked at.
+const TEXT_BYTES_MAX: usize = 4000;
 /// What the engine may remember for a pattern on each thread that uses it.
 const CACHE_BYTES: usize = 32 << 10;
 
@@ -17,8 +19,10 @@ const CACHE_BYTES: usize = 32 << 10;
 pub(crate) struct Pattern {
     /// As the schema has it.
     pub(crate) text: String,
-    /// `None` if it needs backtracking, as look-ahead and back references do.
+    /// `None` if it needs backtracking, as look-ahead and back references do, or is too large.
     regex: Option<Regex>,
+    /// Steps for two bytes of text.
+    weight: usize,
 }
 
 impl Pattern {
@@ -27,9 +31,7 @@ impl Pattern {
         let Some(regex) = &self.regex else {
             return Ok(None);
         };
-        // At worst each byte visits every state of the pattern.
-        let weight = 1 + regex.memory_usage() / (32 << 10);
-        budget.spend(weight.saturating_mul(text.len() / 2 + 1))?;
+        budget.spend(self.weight.saturating_mul(text.len() / 2 + 1))?;
         Ok(Some(regex.is_match(text)))
     }
 }
@@ -59,24 +61,37 @@ impl Patterns {
             .nfa_size_limit(Some(PATTERN_BYTES_MAX))
             .hybrid_cache_capacity(CACHE_BYTES)
             .onepass(false);
-        let built = Regex::builder()
-            .configure(config)
-            .build(&translate(text, dialect));
-        let regex = match built {
-            Err(error) if error.size_limit().is_some() => {
-                return Err(Error::invalid("the pattern is too large").within(text));
-            }
-            built => built.ok(),
+        let build = || {
+            Regex::builder()
+                .configure(config)
+                .build(&translate(text, dialect))
+                .map_err(|it| it.size_limit())
         };
-        self.size_bytes += CACHE_BYTES + regex.as_ref().map_or(0, Regex::memory_usage);
+        let built = (text.len() <= TEXT_BYTES_MAX)
+            .then(build)
+            .unwrap_or(Err(None));
+        // An attempt that has reached the limit counts, too: it has taken its time.
+        let size_bytes = built
+            .as_ref()
+            .map_or_else(|limit| limit.unwrap_or(0) / 4, Regex::memory_usage);
+        self.size_bytes += CACHE_BYTES + size_bytes;
         if self.size_bytes > SCHEMA_BYTES_MAX {
             let megabytes = SCHEMA_BYTES_MAX >> 20;
             return Err(Error::invalid(format_args!(
                 "its patterns take more than {megabytes} MiB"
             )));
         }
-        let text = text.to_owned();
-        let pattern = Arc::new(Pattern { text, regex });
+        // At worst each byte visits every place of the pattern, with its repetitions written out.
+        let counts = text.split(['{', ',', '}']).filter_map(|it| it.parse().ok());
+        let places = text
+            .len()
+            .saturating_mul(counts.max().unwrap_or(1))
+            .min(size_bytes / 64);
+        let pattern = Arc::new(Pattern {
+            text: text.to_owned(),
+            regex: built.ok(),
+            weight: 1 + places / 16,
+        });
         self.known
             .insert(pattern.text.clone(), Arc::clone(&pattern));
         Ok(pattern)
@@ -163,7 +178,11 @@ mod tests {
 
     #[test]
     fn a_short_pattern_cannot_take_much_memory() {
-        let huge = Patterns::default().compile("((a{100}){100}){100}", Dialect::Ecma);
-        assert!(huge.unwrap_err().to_string().contains("too large"));
+        let mut patterns = Patterns::default();
+        let huge = patterns
+            .compile("((a{100}){100}){100}", Dialect::Ecma)
+            .unwrap();
+        assert_eq!(huge.matches("b", &mut Budget::new(10)), Ok(None));
+        assert!((0..1000).any(|it| patterns.compile(&it.to_string(), Dialect::Ecma).is_err()));
     }
 }

@@ -8,7 +8,7 @@ use crate::findings::Findings;
 use crate::wire::Payload;
 use crate::{Budget, Error, Incompatibility, Result, avro, json, protobuf, xml};
 
-/// JSON, XML and Protobuf become trees in memory, which may be 50 times as large as the record.
+/// JSON, XML and all that is decoded become trees in memory, which may be 50 times as large as the record.
 const TREE_BYTES_MAX: usize = 8 << 20;
 
 /// The language of a schema.
@@ -171,7 +171,7 @@ impl Schema {
         match &self.parsed {
             Parsed::Avro(schema) => avro::check(schema, payload.bytes, budget),
             Parsed::Json(schema) => json::check(schema, &json_tree(payload, budget)?, budget),
-            Parsed::Protobuf(schema) => schema.read(for_tree(payload, budget)?).map(drop),
+            Parsed::Protobuf(schema) => schema.check(payload, budget),
             Parsed::Xml(schema) => xml::check(schema, xml_text(payload, budget)?, budget),
         }
     }
@@ -184,7 +184,7 @@ impl Schema {
         match &self.parsed {
             Parsed::Avro(schema) => avro::decode(schema, for_tree(payload, budget)?.bytes, budget),
             Parsed::Json(_) => json_tree(payload, budget),
-            Parsed::Protobuf(schema) => schema.decode(for_tree(payload, budget)?),
+            Parsed::Protobuf(schema) => schema.decode(for_tree(payload, budget)?, budget),
             Parsed::Xml(_) => xml_text(payload, budget).map(Value::from),
         }
     }

@@ -25,6 +25,9 @@ pub use ids::{
 };
 pub use uuid::{ParseUuidError, Uuid};
 
+/// The topic that keeps the state of the schema registry.
+pub const SCHEMAS_TOPIC: &str = "_schemas";
+
 /// Position of a record in a partition. Zero for the first record ever appended, never negative in
 /// a log; negative values on the wire are Kafka's sentinels and are translated where they are read.
 pub type Offset = i64;

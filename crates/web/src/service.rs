@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::to_bytes;
 use axum::extract::{Request, State};
@@ -14,14 +15,17 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use registry::Reply;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, sleep};
 use types::ErrorCode;
 
 use crate::guard::{self, CHALLENGE};
 use crate::peer::Peer;
-use crate::{ApiError, App, Viewer};
+use crate::{ApiError, App, Readiness, Viewer};
 
 /// Of the bodies of one service that are in memory at once. As JSON in memory they take several times as much.
 const BODIES_BYTES_MAX: usize = 32 << 20;
+
+const START_WITHIN: Duration = Duration::from_secs(15);
 
 /// The result type of the services' routes.
 pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
@@ -110,9 +114,25 @@ pub(crate) async fn admit(
             "The body has to be JSON: send Content-Type: application/json",
         ));
     }
+    wait_for_start(&app).await;
     let viewer = Box::pin(Viewer::admit(&app, peer, headers)).await?;
     request.extensions_mut().insert(viewer);
     Ok(guard::in_time(next.run(request)).await?)
+}
+
+/// The ports are open before the broker serves, and scripts take an open port for a service that is ready.
+async fn wait_for_start(app: &App) {
+    let deadline = Instant::now() + START_WITHIN;
+    while matches!(
+        app.node().readiness(),
+        Readiness::Not {
+            stage: "starting",
+            ..
+        }
+    ) && Instant::now() < deadline
+    {
+        sleep(Duration::from_millis(50)).await;
+    }
 }
 
 /// Bounds the memory of a service's bodies.
@@ -153,7 +173,10 @@ impl Room {
         }
         let held = self.hold(request.headers(), bytes_max).await;
         let body = to_bytes(request.into_body(), bytes_max).await;
-        Ok((body.map_err(|_incomplete| too_large())?, held))
+        let body = body.map_err(|_incomplete| too_large())?;
+        // One that came in chunks has held the most that it could have needed.
+        let held = held.and_then(|mut it| it.split(body.len()));
+        Ok((body, held))
     }
 }
 

@@ -9,6 +9,7 @@ use client::{Admin, Producer};
 use inspect::Look;
 use registry::{Call, Reply};
 use security::Principal;
+use security::acl::{Operation, ResourceKind};
 
 use crate::credentials::{self, Login};
 use crate::peer::Peer;
@@ -53,6 +54,13 @@ impl Viewer {
 
     pub(crate) fn is_encrypted(&self) -> bool {
         self.peer.is_encrypted
+    }
+
+    pub(crate) fn may_read_group(&self, group: &str) -> Result<bool> {
+        let rights = Rights::of(&self.app, self.user(), self.peer.address)?;
+        Ok(rights
+            .guard()
+            .may(Operation::Read, ResourceKind::Group, group))
     }
 
     pub(crate) fn has_registry(&self) -> bool {

@@ -1,6 +1,6 @@
 import type en from '../en/schemas.ts';
 
-export default {
+const es: typeof en = {
   title: 'Esquemas',
   all: 'Todos los subjects',
   search: 'Buscar subjects',
@@ -13,4 +13,6 @@ export default {
   noneHint: 'Un serializador registra su esquema la primera vez que escribe. O a mano:',
   off: 'Este broker no tiene registro de esquemas',
   offHint: 'Se activa con una línea en server.properties:',
-} satisfies typeof en;
+};
+
+export default es;

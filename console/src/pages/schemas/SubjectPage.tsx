@@ -33,12 +33,34 @@ export function SubjectPage({ name }: { name: string }) {
           const options = it.versions.map((number): [string, string] => [`${number}`, `${number}`]);
           return (
             <>
-              <Facts of={[['Id', it.id], [t.type, it.schemaType], [t.compatibility, it.compatibility]]} />
+              <Facts
+                of={[
+                  ['Id', it.id],
+                  [t.type, it.schemaType],
+                  [t.compatibility, it.compatibility],
+                ]}
+              />
               <div className="schema-versions">
-                <Select isField label={t.version} value={`${it.version}`} options={options} onChange={setVersion} />
-                <Select isField label={t.against} value={`${it.against ?? it.version}`} options={options} onChange={setAgainst} />
+                <Select
+                  isField
+                  label={t.version}
+                  value={`${it.version}`}
+                  options={options}
+                  onChange={setVersion}
+                />
+                <Select
+                  isField
+                  label={t.against}
+                  value={`${it.against ?? it.version}`}
+                  options={options}
+                  onChange={setAgainst}
+                />
               </div>
-              <pre className="schema">{blocks(it.lines).map(block => <Block key={block.first} of={block} />)}</pre>
+              <pre className="schema">
+                {blocks(it.lines).map(block => (
+                  <Block key={block.first} of={block} />
+                ))}
+              </pre>
             </>
           );
         }}

@@ -16,7 +16,12 @@ export function SubjectsPage() {
   const [text, setText] = useUrlState('text');
   const answer = useApi<Subjects>('/subjects', { every: 10_000 });
   const plain = (id: keyof SubjectSummary, header: string, isExtra = true): Column<SubjectSummary> => ({
-    id, header, isExtra, isNumber: id === 'version' || id === 'id', sortBy: it => it[id], cell: it => it[id],
+    id,
+    header,
+    isExtra,
+    isNumber: id === 'version' || id === 'id',
+    sortBy: it => it[id],
+    cell: it => it[id],
   });
   const columns: Column<SubjectSummary>[] = [
     {
@@ -37,7 +42,9 @@ export function SubjectsPage() {
     <Empty title={isOn ? t.none : t.off}>
       <p>{isOn ? t.noneHint : t.offHint}</p>
       <code>
-        {isOn ? 'kcli registry schema register ciudades-value ciudad.avsc' : 'schema.registry.listeners=HTTP://localhost:8081'}
+        {isOn
+          ? 'kcli registry schema register ciudades-value ciudad.avsc'
+          : 'schema.registry.listeners=HTTP://localhost:8081'}
       </code>
     </Empty>
   );

@@ -113,9 +113,7 @@ fn decide(
         .map_or(Guard::OPEN, |it| it.guard(state, &image));
     let Decision { reply, records } = registry::decide(&loaded.state, &question.call, guard);
     if records.is_empty() {
-        // What depends on the latest state, such as "deleted already", waits for it.
-        let is_safe =
-            is_sure || (reply.status == 200 && !matches!(&*question.call.method, "PUT" | "DELETE"));
+        let is_safe = is_sure || (reply.status == 200 && question.bears_old_state());
         return is_safe
             .then(|| (encode(&reply), None))
             .ok_or(Unanswered::NotNow);

@@ -16,6 +16,16 @@ pub(super) struct Question {
     pub(super) call: Call,
 }
 
+impl Question {
+    /// Whether a success may come from a state that lacks the latest changes: a read does, and so does a schema that is
+    /// registered once more. Verdicts on schemas and records do not.
+    pub(super) fn bears_old_state(&self) -> bool {
+        let is_verdict =
+            self.user.is_none() || self.call.path.iter().any(|it| it == "compatibility");
+        !is_verdict && matches!(self.call.method.as_str(), "GET" | "POST")
+    }
+}
+
 /// Why a broker has no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unanswered {

@@ -18,7 +18,8 @@ const CONFIGS: [(&str, &str); 3] = [
     ("unclean.leader.election.enable", "false"),
 ];
 
-/// Sets its creation going, unless it is there. Brokers that are down get their replicas, too.
+/// Sets its creation going, unless it is there. Brokers that are down get their replicas, too, and the controller adds
+/// more as brokers join.
 pub(super) fn create(state: &Arc<BrokerState>) {
     let image = state.image();
     if image.topic(TOPIC).is_some() {

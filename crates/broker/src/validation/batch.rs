@@ -177,10 +177,8 @@ impl Side {
                 .registered(topic, id, payload, known)
                 .map_err(|reason| (Cause::Unregistered, reason))?,
         };
-        let checked = known
-            .schema
-            .as_ref()
-            .map_or(Ok(()), |it| it.check(payload, budget));
+        let schema = known.schema.as_ref().filter(|_| !known.bundle.is_encoded);
+        let checked = schema.map_or(Ok(()), |it| it.check(payload, budget));
         self.last = Some((id, known));
         checked.map_err(|error| {
             let cause = if error == Error::TooCostly {
@@ -210,6 +208,8 @@ impl Side {
         };
         let subject = match self.strategy {
             SubjectStrategy::Topic => format!("{topic}-{}", self.name),
+            // Without its record's name any subject has to do.
+            _ if known.schema.is_none() && !known.bundle.subjects.is_empty() => return Ok(known),
             SubjectStrategy::Record => record_name(),
             SubjectStrategy::TopicRecord => format!("{topic}-{}", record_name()),
         };

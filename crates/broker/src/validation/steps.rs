@@ -140,7 +140,6 @@ async fn fetch(
 fn learn(id: SchemaId, bundle: Arc<Bundle>, former: Option<&Known>, asked_at: Duration) -> Known {
     let schema = match former.filter(|it| it.bundle.has_schema_of(&bundle)) {
         Some(former) => former.schema.clone(),
-        None if bundle.is_encoded => None,
         None => (bundle.parse().map(Arc::new))
             .inspect_err(|error| warn!(%id, %error, "a schema cannot be parsed; its records are checked by their id alone"))
             .ok(),

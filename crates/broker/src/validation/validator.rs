@@ -22,7 +22,7 @@ const JOBS_MAX: usize = 65_536;
 #[derive(Debug)]
 pub(super) struct Known {
     pub(super) bundle: Arc<Bundle>,
-    /// `None` if payloads cannot be checked: rules encode them, or another registry has stored what this one does not parse.
+    /// `None` if another registry has stored what this one does not parse.
     pub(super) schema: Option<Arc<Schema>>,
     /// Monotonic.
     pub(super) asked_at: Duration,

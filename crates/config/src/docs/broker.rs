@@ -53,7 +53,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("http.allowed.hosts", "Further names by which clients reach the HTTP listeners of a cluster without logins, such as that of a proxy. Addresses, names without a dot and advertised hosts always count."),
     ("http.listeners", "Where the node answers HTTP, for metrics, health and the console: HTTP://host:port or HTTPS://host:port, which takes the ssl keys. Not set, it is HTTP://127.0.0.1:9644, and a port in use is a warning. Empty, there is none."),
     ("http.metrics.public", "Whether /metrics answers without a login, with the names of all topics and groups."),
-    ("http.read.only", "Whether the console and its API refuse every change, whatever the user may do with kcli."),
+    ("http.read.only", "Whether the console and its API refuse every change, whatever the user may do with kcli, and the REST proxy every change of a topic."),
     ("initial.broker.registration.timeout.ms", "How long a starting broker tries to register before it gives up."),
     ("inter.broker.listener.name", "The listener brokers use among themselves."),
     ("leader.imbalance.check.interval.seconds", "How often leaderships are looked at for auto.leader.rebalance.enable."),

@@ -1,10 +1,11 @@
 //! Decisions that no request asks for: moves leaderships to better replicas, and elects leaders for offline
 //! partitions.
 
+use metadata::feature::RaudalVersion;
 use metadata::{
     MetadataImage, MetadataRecord, PartitionRegistration, ResourceKind, TopicImage, derive,
 };
-use types::{PartitionIndex, TopicId};
+use types::{PartitionIndex, SCHEMAS_TOPIC, TopicId};
 
 use super::elect_leaders::{preferred, unclean};
 use super::partition_change::{change, unclean_change};
@@ -45,14 +46,16 @@ pub fn balance_leaders(image: &MetadataImage) -> (Vec<MetadataRecord>, bool) {
     (records, has_more)
 }
 
-/// Adds replicas to partitions of internal topics that were created when there were fewer brokers.
+/// Adds replicas to partitions of internal topics, and of the schema registry's, that were created when there were fewer brokers.
 #[must_use]
 pub fn grow_internal_topics(
     image: &MetadataImage,
     random: &mut dyn rand::Rng,
 ) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
-    for topic in image.topics().filter(|topic| is_internal(topic.name())) {
+    let has_schemas = RaudalVersion::of(image).has_schemas();
+    let grows = |name: &str| is_internal(name) || (has_schemas && name == SCHEMAS_TOPIC);
+    for topic in image.topics().filter(|topic| grows(topic.name())) {
         for (index, partition) in topic.partitions() {
             let is_small = partition.replicas.len() < INTERNAL_REPLICATION_FACTOR;
             // Without a leader, there is no replica to copy from.
@@ -298,6 +301,16 @@ mod tests {
         assert_eq!(grow(&mut cluster), 1);
         assert_eq!(cluster.partition("__consumer_offsets", 0).replicas.len(), 3);
         assert_eq!(cluster.partition("t", 0).replicas, [ONE]);
+    }
+
+    #[test]
+    fn the_topic_of_the_schema_registry_grows_too() {
+        let mut cluster = Cluster::of(1);
+        cluster.create(SCHEMAS_TOPIC, &[&[1]]);
+        cluster.join(&registration(2));
+        let records = grow_internal_topics(&cluster.image, &mut cluster.random);
+        cluster.commit(&records);
+        assert_eq!(cluster.partition(SCHEMAS_TOPIC, 0).replicas, [ONE, TWO]);
     }
 
     #[test]

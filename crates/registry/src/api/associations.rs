@@ -144,8 +144,16 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
     let new = planned(request, wanted, &part)?;
     let (state, subject) = (request.state, new.key.subject.as_str());
     request.require(Operation::AlterConfigs, &own_subject(&new.key))?;
-    // An association keeps its subject from being deleted.
-    request.require(Operation::Write, subject)?;
+    // An association keeps its subject from being deleted, and a strong one from all else.
+    let is_strong = new.lifecycle == Lifecycle::Strong;
+    request.require(
+        if is_strong {
+            Operation::AlterConfigs
+        } else {
+            Operation::Write
+        },
+        subject,
+    )?;
     request.require_writable(subject)?;
     let is_rival = |it: &&Association| {
         it.key.association_type == new.key.association_type

@@ -75,9 +75,19 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
         .keys()
         .filter(|it| live.contains(&*it.subject));
     let associated = associations.map(|it| format!("{}-{}", it.resource_name, it.association_type));
+    let aliases = request
+        .state
+        .configs
+        .iter()
+        .filter(|(_, it)| it.alias.is_some());
+    let aliases = aliases
+        .map(|(name, _)| name.as_str())
+        .filter(|it| live.contains(&*request.subject(it)));
     let own = live
         .iter()
-        .map(|it| subject::split(it))
+        .copied()
+        .chain(aliases)
+        .map(subject::split)
         .filter(|(context, _)| *context == request.context);
     let content = &versions[0].stored.content;
     let dependencies = dependencies(request.state, content, versions[0].context())?;
@@ -124,8 +134,12 @@ fn with_guid<'a>(request: &Request<'a>, guid: &str) -> Vec<&'a Version> {
     let Ok(guid) = u128::from_str_radix(&guid.replace('-', ""), 16) else {
         return Vec::new();
     };
-    let contexts = request.state.contexts.keys();
+    // The same references may mean other schemas in another context, so the caller's goes first.
+    let subject = request.subject(request.call.value("subject").unwrap_or_default());
+    let mut contexts: Vec<_> = request.state.contexts.keys().collect();
+    contexts.sort_by_key(|it| *it != subject::split(&subject).0);
     contexts
+        .into_iter()
         .flat_map(|it| request.state.with_guid(it, guid))
         .collect()
 }

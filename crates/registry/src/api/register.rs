@@ -282,14 +282,9 @@ fn existing<'a>(
 
 /// Whether metadata and rules are the same. The property that names the version counts only if it is asked for.
 fn has_contract_of(stored: &Content, wanted: &Content) -> bool {
-    let plain = |content: &Content| {
-        let mut metadata = content.metadata.clone().unwrap_or_default();
-        metadata.properties.remove(VERSION_PROPERTY);
-        metadata
-    };
     let version = wanted.property(VERSION_PROPERTY);
     stored.rule_set == wanted.rule_set
-        && plain(stored) == plain(wanted)
+        && Metadata::are_alike(stored.metadata.as_ref(), wanted.metadata.as_ref())
         && version.is_none_or(|_| stored.property(VERSION_PROPERTY) == version)
 }
 

@@ -14,12 +14,15 @@ type Object = Map<String, Value>;
 
 /// A name is repeated for each type in its namespace.
 const NAME_BYTES_MAX: usize = 1000;
+/// In all. Each is stored with its namespace.
+const ALIASES_MAX: usize = 10_000;
 
 pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
     let read = |is_sorted| {
         let mut parser = Parser {
             types: PRIMITIVES.map(|(_, it)| Type::Primitive(it)).into(),
             names: HashMap::new(),
+            alias_count: 0,
             is_sorted,
         };
         for Dependency { name, text } in dependencies {
@@ -40,6 +43,7 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
 struct Parser {
     types: Vec<Type>,
     names: HashMap<String, Id>,
+    alias_count: usize,
     is_sorted: bool,
 }
 
@@ -204,11 +208,15 @@ impl Parser {
         Ok((fields, forms))
     }
 
-    fn aliases(&self, object: &Object) -> Result<Vec<String>> {
+    fn aliases(&mut self, object: &Object) -> Result<Vec<String>> {
         let mut aliases = match object.contains_key("aliases") {
             true => texts(object, "aliases")?,
             false => Vec::new(),
         };
+        self.alias_count += aliases.len();
+        if self.alias_count > ALIASES_MAX {
+            return Err(Error::invalid("it has too many aliases"));
+        }
         if self.is_sorted {
             aliases.sort();
         }

@@ -77,6 +77,12 @@ impl Comparison<'_, '_> {
             (_, Rule::Any(branches) | Rule::One(branches)) => {
                 (branches.iter()).try_for_each(|it| self.rules(read, *it, only))
             }
+            // A branch may need several parts of the writer's rule together.
+            (Rule::Any(branches) | Rule::One(branches), Rule::All(_))
+                if self.any_holds(branches, written, only)? =>
+            {
+                Ok(())
+            }
             (_, Rule::All(parts)) if !parts.is_empty() => self.by_any_part(read, parts, only),
             (_, Rule::Plain(keywords)) if keywords.values.is_some() => {
                 self.values(read, keywords, only)
@@ -135,13 +141,20 @@ impl Comparison<'_, '_> {
         self.rules(read, parts[0], only)
     }
 
+    fn any_holds(&mut self, branches: &[Id], written: Id, only: u8) -> Result<bool> {
+        for branch in branches {
+            if self.holds(*branch, written, only)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     fn by_any_branch(&mut self, branches: &[Id], written: Id, only: u8) -> Result<()> {
         // Each type may be read by another branch.
-        'types: for bit in (0..7).map(|shift| 1 << shift).filter(|bit| only & bit != 0) {
-            for branch in branches {
-                if self.holds(*branch, written, bit)? {
-                    continue 'types;
-                }
+        for bit in (0..7).map(|shift| 1 << shift).filter(|bit| only & bit != 0) {
+            if self.any_holds(branches, written, bit)? {
+                continue;
             }
             let description = format_args!(
                 "the reader does not allow every {} of the writer",

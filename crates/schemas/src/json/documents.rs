@@ -110,6 +110,9 @@ impl<'v> Documents<'v> {
         };
         // A reference's name is the text of the `$ref`, whatever `$id` stands around it.
         let found = within(&address).or_else(|| within(name).filter(|_| !name.is_empty()));
+        // Data is no schema.
+        let found = found
+            .filter(|it| !it.is_object() || self.scope_of.contains_key(&std::ptr::from_ref(*it)));
         let is_draft = address.contains("://json-schema.org/draft");
         let found = found.or(is_draft.then_some(&Value::Bool(true)));
         let reason = "the $ref is neither in the schema nor in one of its references";

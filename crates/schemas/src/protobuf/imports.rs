@@ -1,19 +1,24 @@
 //! The files that a .proto file may import: its dependencies, and those that clients expect every registry to know.
 
+use std::cell::Cell;
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use prost_reflect::prost_types::FileDescriptorProto;
 use protox::Error;
 use protox::file::{File, FileResolver, GoogleFileResolver};
 
+use super::limits;
 use crate::Dependency;
 
 /// The name under which the schema itself is compiled.
 pub(super) const OWN_NAME: &str = "schema";
-/// protox goes into brackets by recursion. protoc has the same limit for messages.
-const NESTING_MAX: usize = 32;
+/// In all files together. The compiler follows every way through them.
+const PUBLIC_IMPORTS_MAX: usize = 24;
+/// A larger file gets errors without their lines: for each error the compiler searches all places of the file.
+const LOCATED_BYTES_MAX: usize = 16 << 10;
 
 /// The files under `google/type/`, without their first lines.
 #[rustfmt::skip] // One file, one line.
@@ -37,72 +42,65 @@ const GOOGLE_TYPES: [(&str, &str); 16] = [
 ];
 
 /// Serves files from memory.
-pub(super) struct Imports(HashMap<String, Arc<str>>);
+pub(super) struct Imports {
+    texts: HashMap<String, Arc<str>>,
+    public_count: Cell<usize>,
+}
 
 impl Imports {
     pub(super) fn new(text: &str, dependencies: &[Dependency]) -> Self {
         let others = dependencies.iter();
         let others = others.map(|it| (it.name.clone(), Arc::clone(&it.text)));
-        Self(others.chain([(OWN_NAME.to_owned(), text.into())]).collect())
+        Self {
+            texts: others.chain([(OWN_NAME.to_owned(), text.into())]).collect(),
+            public_count: Cell::new(0),
+        }
+    }
+
+    fn read(&self, name: &str, text: &str) -> Result<File, Error> {
+        let descriptor = STANDARD.decode(text).ok();
+        let is_compiled = descriptor.is_some();
+        let file = match descriptor {
+            Some(descriptor) => decode(name, descriptor)?,
+            None => parse(name, text)?,
+        };
+        limits::check_descriptor(file.file_descriptor_proto(), is_compiled).map_err(Error::new)?;
+        let public_count =
+            self.public_count.get() + file.file_descriptor_proto().public_dependency.len();
+        self.public_count.set(public_count);
+        match public_count > PUBLIC_IMPORTS_MAX {
+            true => Err(Error::new("it has too many public imports")),
+            false => Ok(file),
+        }
     }
 }
 
 impl FileResolver for Imports {
     fn open_file(&self, name: &str) -> Result<File, Error> {
-        match (self.0.get(name), well_known(name)) {
-            (Some(text), _) => read(name, text),
+        match (self.texts.get(name), well_known(name)) {
+            (Some(text), _) => self.read(name, text),
             (None, Some(text)) => File::from_source(name, &text),
             (None, None) => GoogleFileResolver::new().open_file(name),
         }
     }
 }
 
-fn read(name: &str, text: &str) -> Result<File, Error> {
-    if let Ok(mut descriptor) = STANDARD.decode(text) {
-        // The last name counts, and the client's is that of its own file.
-        descriptor.push(0x0a);
-        prost_reflect::prost::encode_length_delimiter(name.len(), &mut descriptor)
-            .map_err(Error::new)?;
-        descriptor.extend(name.as_bytes());
-        return File::decode_file_descriptor_proto(&descriptor[..]).map_err(Error::new);
-    }
-    if nesting(text) > NESTING_MAX {
-        return Err(Error::new(crate::Error::too_deep()));
-    }
-    File::from_source(name, text)
+fn decode(name: &str, mut descriptor: Vec<u8>) -> Result<File, Error> {
+    // Field 1 is the name. The last one counts, and the client's is that of its own file.
+    prost_reflect::prost::encoding::string::encode(1, &name.to_owned(), &mut descriptor);
+    File::decode_file_descriptor_proto(&descriptor[..]).map_err(Error::new)
 }
 
-/// How deep the brackets of a text go, outside its comments and strings.
-fn nesting(text: &str) -> usize {
-    let (mut depth, mut deepest, mut rest) = (0_usize, 0, text.as_bytes());
-    let skip_past = |rest: &mut &[u8], end: &[u8]| {
-        let at = rest.windows(end.len()).position(|it| it == end);
-        *rest = at.map_or(&[], |at| &rest[at + end.len()..]);
-    };
-    while let Some(byte) = rest.split_off_first() {
-        match (byte, rest.first()) {
-            (b'{' | b'[' | b'<', _) => depth += 1,
-            (b'}' | b']' | b'>', _) => depth = depth.saturating_sub(1),
-            (b'/', Some(b'/')) | (b'#', _) => skip_past(&mut rest, b"\n"),
-            (b'/', Some(b'*')) => {
-                rest = &rest[1..];
-                skip_past(&mut rest, b"*/");
-            }
-            (quote @ (b'"' | b'\''), _) => {
-                while let Some(inner) = rest
-                    .split_off_first()
-                    .filter(|it| ![*quote, b'\n'].contains(it))
-                {
-                    if *inner == b'\\' {
-                        rest.split_off_first();
-                    }
-                }
-            }
-            _ => {}
-        }
-        deepest = deepest.max(depth);
+fn parse(name: &str, text: &str) -> Result<File, Error> {
+    limits::check_text(text).map_err(Error::new)?;
+    let file = File::from_source(name, text)?;
+    if text.len() <= LOCATED_BYTES_MAX {
+        return Ok(file);
     }
-    deepest
+    Ok(File::from(FileDescriptorProto {
+        source_code_info: None,
+        ..file.into()
+    }))
 }
 
 /// Serializers send no references for these.

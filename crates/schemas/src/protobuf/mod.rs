@@ -2,8 +2,10 @@
 
 mod compare;
 mod imports;
+mod limits;
 mod print;
 mod schema;
+mod walk;
 
 pub(crate) use compare::compare;
 pub(crate) use schema::Schema;

@@ -8,8 +8,9 @@ use serde_json::Value;
 
 use super::imports::{Imports, OWN_NAME};
 use super::print::print;
+use super::walk::Walk;
 use crate::wire::{Payload, read_long};
-use crate::{Dependency, Error, Result};
+use crate::{Budget, Dependency, Error, Result};
 
 #[derive(Debug)]
 pub(crate) struct Schema {
@@ -46,15 +47,30 @@ impl Schema {
         Some(message.full_name().to_owned())
     }
 
-    pub(crate) fn read(&self, payload: Payload<'_>) -> Result<DynamicMessage> {
-        let no_message = || Error::invalid("its message indexes name no message of the schema");
-        let (message, bytes) = self.message(payload).ok_or_else(no_message)?;
-        DynamicMessage::decode(message, bytes).map_err(Error::invalid)
+    pub(crate) fn check(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<()> {
+        self.walk(payload, false, budget).map(drop)
     }
 
-    pub(crate) fn decode(&self, payload: Payload<'_>) -> Result<Value> {
+    fn walk<'p>(
+        &self,
+        payload: Payload<'p>,
+        is_for_json: bool,
+        budget: &mut Budget,
+    ) -> Result<(MessageDescriptor, &'p [u8])> {
+        let no_message = || Error::invalid("its message indexes name no message of the schema");
+        let (message, bytes) = self.message(payload).ok_or_else(no_message)?;
+        Walk {
+            budget,
+            is_for_json,
+        }
+        .message(&message, &mut &bytes[..], None, 0)?;
+        Ok((message, bytes))
+    }
+
+    pub(crate) fn decode(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<Value> {
         let options = SerializeOptions::new().skip_default_fields(false);
-        let message = self.read(payload)?;
+        let (message, bytes) = self.walk(payload, true, budget)?;
+        let message = DynamicMessage::decode(message, bytes).map_err(Error::invalid)?;
         let json = message.serialize_with_options(serde_json::value::Serializer, &options);
         json.map_err(Error::invalid)
     }

@@ -171,6 +171,62 @@ impl Comparison<'_, '_> {
         if let (Some(read), Some(written)) = (unordered(reader, read), unordered(writer, written)) {
             return self.in_any_order(&read, &written);
         }
+        let mut pairs = Vec::new();
+        if let (Some(read), Some(written)) = (read, written)
+            && self.has_shape_of(read, written, &mut pairs)?
+        {
+            return pairs
+                .into_iter()
+                .try_for_each(|(new, old)| self.elements(new, old));
+        }
+        self.side_by_side(read, written)
+    }
+
+    /// Whether the reader's particle is the writer's with wider counts and further optional parts, as most new versions are.
+    /// That takes one pass. `pairs` gets the elements that belong together.
+    fn has_shape_of(
+        &mut self,
+        read: ParticleId,
+        written: ParticleId,
+        pairs: &mut Vec<(ElementId, ElementId)>,
+    ) -> Result<bool> {
+        self.findings.budget.spend(1)?;
+        let (reader, writer) = (self.reader, self.writer);
+        let (new, old) = (&reader.particles[read], &writer.particles[written]);
+        if new.min > old.min || new.max < old.max {
+            return Ok(false);
+        }
+        let (parts, mut left) = match (&new.term, &old.term) {
+            (Term::Sequence(new), Term::Sequence(old)) | (Term::Choice(new), Term::Choice(old)) => {
+                (new, &old[..])
+            }
+            (Term::Element(read), Term::Element(written)) => {
+                pairs.push((*read, *written));
+                return Ok(reads(reader, &new.term, writer, &old.term));
+            }
+            (new, old) => return Ok(reads(reader, new, writer, old)),
+        };
+        for part in parts {
+            let before = pairs.len();
+            match left.split_first() {
+                Some((first, rest)) if self.has_shape_of(*part, *first, pairs)? => left = rest,
+                _ if reader.particles[*part].is_optional()
+                    || matches!(new.term, Term::Choice(_)) =>
+                {
+                    pairs.truncate(before)
+                }
+                _ => return Ok(false),
+            }
+        }
+        Ok(left.is_empty())
+    }
+
+    fn side_by_side(
+        &mut self,
+        read: Option<ParticleId>,
+        written: Option<ParticleId>,
+    ) -> Result<()> {
+        let (reader, writer) = (self.reader, self.writer);
         // Each is a position of the writer, and all positions that the same elements lead the reader to.
         let mut waiting: Vec<(Position, Vec<Position>)> = vec![(start(written), vec![start(read)])];
         let (mut seen, mut pairs) = (HashSet::new(), BTreeSet::new());
@@ -191,7 +247,7 @@ impl Comparison<'_, '_> {
                     old,
                 ) {
                     (Some(Term::Element(new)), Term::Element(old)) => {
-                        drop(pairs.insert((*new, *old)))
+                        pairs.insert((*new, *old));
                     }
                     (Some(_), _) => {}
                     (None, _) => {

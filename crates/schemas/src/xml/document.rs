@@ -63,9 +63,17 @@ fn write_element(element: Node<'_, '_>, depth: usize, out: &mut String) {
     let mut name = input[element.range()][1..].split([' ', '\t', '\r', '\n', '/', '>']);
     let (name, indent) = (name.next().unwrap_or_default(), "  ".repeat(depth));
     let inherited = |prefix| element.parent_element()?.lookup_namespace_uri(prefix);
+    let tag_end = element
+        .first_child()
+        .map_or(element.range().end, |it| it.range().start);
+    let tag = input
+        .get(element.range().start..tag_end)
+        .filter(|it| it.contains("xmlns"));
+    let is_named =
+        |prefix: Option<&str>| tag.is_some_and(|it| it.contains(prefix.unwrap_or_default()));
     let declared = element
         .namespaces()
-        .filter(|it| inherited(it.name()) != Some(it.uri()));
+        .filter(|it| is_named(it.name()) && inherited(it.name()) != Some(it.uri()));
     let declared = declared.map(|it| match it.name() {
         Some(prefix) => (format!("xmlns:{prefix}"), it.uri()),
         None => ("xmlns".to_owned(), it.uri()),

@@ -93,14 +93,15 @@ impl<'a> Parser<'a> {
                 "its root is not \"schema\" of {XS}"
             )));
         }
-        if root
-            .descendants()
-            .flat_map(|it| it.namespaces())
-            .any(|it| it.uri().len() > NAME_BYTES_MAX)
+        let space = root.attribute("targetNamespace").unwrap_or(around);
+        let declared = root.descendants().flat_map(|it| it.namespaces());
+        if declared
+            .map(|it| it.uri())
+            .chain([space])
+            .any(|it| it.len() > NAME_BYTES_MAX)
         {
             return Err(Error::invalid("a namespace is too long"));
         }
-        let space = root.attribute("targetNamespace").unwrap_or(around);
         self.spaces.insert(root, space.into());
         for node in children(root) {
             let class = match kind(node) {
@@ -341,6 +342,7 @@ impl<'a> Parser<'a> {
                 ("attributeGroup", reference) => {
                     let group =
                         reference.map_or(Ok(node), |it| self.global("attributeGroup", it))?;
+                    self.budget.spend(group.children().count() / 8)?;
                     let members: Vec<_> = children(group).collect();
                     self.nested(|this| this.attributes(members.into_iter(), complex))?;
                 }
@@ -385,6 +387,10 @@ impl<'a> Parser<'a> {
         let count = |key| match node.attribute(key).map(str::trim) {
             None => Ok(1),
             Some("unbounded") => Ok(u32::MAX),
+            // No record has room for so many.
+            Some(text) if text.len() > 9 && text.bytes().all(|it| it.is_ascii_digit()) => {
+                Ok(u32::MAX)
+            }
             Some(text) => {
                 (text.parse()).map_err(|_other| Error::invalid("it is no count").within(key))
             }
@@ -428,13 +434,9 @@ impl<'a> Parser<'a> {
     fn with_substitutes(&mut self, name: Name) -> Result<Term> {
         let (mut waiting, mut ids) = (vec![self.global("element", name)?], Vec::new());
         while let Some(node) = waiting.pop() {
-            self.budget.spend(1)?;
-            waiting.extend(
-                self.substitutes
-                    .get(&self.name_of(node, true)?)
-                    .into_iter()
-                    .flatten(),
-            );
+            let members = self.substitutes.get(&self.name_of(node, true)?);
+            self.budget.spend(1 + members.map_or(0, Vec::len))?;
+            waiting.extend(members.into_iter().flatten());
             if !is_true(node, "abstract") {
                 ids.push(self.element(node, true)?);
             }
@@ -519,7 +521,7 @@ impl<'a> Parser<'a> {
         let by_default = format!("{}FormDefault", kind(node));
         let form = node
             .attribute("form")
-            .or(node.document().root_element().attribute(&*by_default));
+            .or(root_of(node).attribute(&*by_default));
         Ok(Name {
             local: node
                 .attribute("name")
@@ -534,10 +536,7 @@ impl<'a> Parser<'a> {
     }
 
     fn space_of(&self, node: Node<'a, 'a>) -> Arc<str> {
-        self.spaces
-            .get(&node.document().root_element())
-            .cloned()
-            .unwrap_or_default()
+        self.spaces.get(&root_of(node)).cloned().unwrap_or_default()
     }
 
     fn reference(&self, node: Node<'a, 'a>, key: &str) -> Result<Option<Name>> {
@@ -550,12 +549,7 @@ impl<'a> Parser<'a> {
         let name = Name::resolve(text, at);
         let mut name =
             name.ok_or_else(|| Error::invalid("its prefix is not declared").within(text))?;
-        if name.space.is_empty()
-            && !at
-                .document()
-                .root_element()
-                .has_attribute("targetNamespace")
-        {
+        if name.space.is_empty() && !root_of(at).has_attribute("targetNamespace") {
             name.space = self.space_of(at);
         }
         Ok(name)
@@ -575,6 +569,14 @@ impl<'a> Parser<'a> {
 fn children<'a>(node: Node<'a, 'a>) -> impl Iterator<Item = Node<'a, 'a>> {
     node.children()
         .filter(|it| it.is_element() && kind(*it) != "annotation")
+}
+
+/// `Document::root_element` would pass all comments before it each time.
+fn root_of<'a>(node: Node<'a, 'a>) -> Node<'a, 'a> {
+    node.ancestors()
+        .filter(Node::is_element)
+        .last()
+        .unwrap_or(node)
 }
 
 fn kind<'a>(node: Node<'a, 'a>) -> &'a str {

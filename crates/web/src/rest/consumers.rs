@@ -122,9 +122,9 @@ struct OneOffset {
 #[derive(Debug, Deserialize, IntoParams)]
 pub(super) struct Limits {
     /// In milliseconds, 30,000 at most.
-    timeout: Option<u64>,
+    timeout: Option<i64>,
     /// One record is returned even if it is larger.
-    max_bytes: Option<usize>,
+    max_bytes: Option<i64>,
 }
 
 impl OnePartition {
@@ -205,6 +205,12 @@ pub(super) async fn create_consumer(
     headers: HeaderMap,
     Body(new, _held): Body<Option<NewConsumer>>,
 ) -> Result<V2<CreatedConsumer>> {
+    if !viewer.may_read_group(&group)? {
+        return Err(Refusal::new(
+            40301,
+            "This needs the permission Read on the group",
+        ));
+    }
     let (new, seat) = (new.unwrap_or_default(), instances.seat()?);
     let invalid = |reason| {
         Refusal::new(

@@ -261,9 +261,12 @@ impl Schemas {
         &mut self,
         records: impl Iterator<Item = &'r ConsumerRecord>,
         embedding: Embedding,
-        bytes_max: Option<usize>,
+        bytes_max: Option<i64>,
     ) -> Result<Vec<ConsumedRecord>> {
         let (mut shown, mut size_bytes) = (Vec::new(), 0);
+        let bytes_max = bytes_max
+            .and_then(|it| usize::try_from(it).ok())
+            .unwrap_or(usize::MAX);
         // One for the whole answer: a record of few bytes may become much JSON.
         let mut budget = Budget::new(8 * ANSWER_BYTES_MAX);
         for record in records {
@@ -273,9 +276,7 @@ impl Schemas {
                     .flatten()
                     .map(Bytes::len)
                     .sum::<usize>();
-            if size_bytes > bytes_max.unwrap_or(usize::MAX).min(ANSWER_BYTES_MAX)
-                && !shown.is_empty()
-            {
+            if size_bytes > bytes_max.min(ANSWER_BYTES_MAX) && !shown.is_empty() {
                 break;
             }
             let key = self.decode(record, "key", embedding, &mut budget).await;

@@ -21,9 +21,13 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 /// A member that is still joining gets so much longer, so that its first answer is not always empty.
 const JOIN_WITHIN: Duration = Duration::from_secs(10);
 
-/// How long a request waits for records.
-pub(super) fn wait_of(timeout_ms: Option<u64>) -> Duration {
-    Duration::from_millis(timeout_ms.unwrap_or(1000)).min(WAIT_MAX)
+/// Then records that were not handed out are fetched again: a member takes part in its group only while it polls.
+const HELD_MAX: Duration = Duration::from_secs(1);
+
+/// How long a request waits for records: long enough for one fetch at least.
+pub(super) fn wait_of(timeout_ms: Option<i64>) -> Duration {
+    let timeout_ms = timeout_ms.and_then(|it| u64::try_from(it).ok());
+    Duration::from_millis(timeout_ms.unwrap_or(1000).max(50)).min(WAIT_MAX)
 }
 
 pub(super) fn consumer_config() -> ConsumerConfig {
@@ -38,13 +42,14 @@ pub(super) fn consumer_config() -> ConsumerConfig {
 pub(super) struct Instance {
     pub(super) embedding: Embedding,
     /// For requests that name no timeout.
-    pub(super) timeout_ms: Option<u64>,
+    pub(super) timeout_ms: Option<i64>,
     admin: Admin,
     group: GroupConfig,
     config: ConsumerConfig,
     reader: Reader,
     /// Polled, and not handed out yet. The reader is not polled again before these are.
     held: VecDeque<ConsumerRecord>,
+    polled_at: Instant,
 }
 
 #[derive(Debug)]
@@ -71,6 +76,7 @@ impl Instance {
             config,
             reader: Reader::Idle,
             held: VecDeque::new(),
+            polled_at: Instant::now(),
         }
     }
 
@@ -162,11 +168,13 @@ impl Instance {
     pub(super) async fn fetch(
         &mut self,
         schemas: &mut Schemas,
-        timeout_ms: Option<u64>,
-        bytes_max: Option<usize>,
+        timeout_ms: Option<i64>,
+        bytes_max: Option<i64>,
     ) -> Result<Vec<ConsumedRecord>> {
-        if self.held.is_empty() {
+        if self.held.is_empty() || self.polled_at.elapsed() > HELD_MAX {
+            self.rewind();
             self.held = self.poll(timeout_ms.or(self.timeout_ms)).await?.into();
+            self.polled_at = Instant::now();
         }
         let shown = schemas
             .show(self.held.iter(), self.embedding, bytes_max)
@@ -175,7 +183,7 @@ impl Instance {
         Ok(shown)
     }
 
-    async fn poll(&mut self, timeout_ms: Option<u64>) -> Result<Vec<ConsumerRecord>> {
+    async fn poll(&mut self, timeout_ms: Option<i64>) -> Result<Vec<ConsumerRecord>> {
         if let Reader::Assigned(_, committed_at) = &mut self.reader
             && self.group.is_auto_commit
             && committed_at.elapsed() >= self.group.auto_commit_interval

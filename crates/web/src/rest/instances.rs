@@ -18,6 +18,8 @@ use crate::service::{Refusal, Result};
 
 /// Each has connections to the brokers, and holds a fetch of each.
 const COUNT_MAX: usize = 200;
+/// Where there are logins, so that one user leaves room for others.
+const OF_USER_MAX: usize = COUNT_MAX / 2;
 /// Then an instance is closed, as in other proxies.
 const UNUSED_MAX: Duration = Duration::from_mins(5);
 /// Requests that may wait for one instance.
@@ -75,7 +77,19 @@ impl Named {
     /// Gives the instance a task, which ends when it is deleted or unused, and with the runtime at the latest.
     pub(super) fn start(self, mut instance: Instance, seat: OwnedSemaphorePermit) -> Result<()> {
         let (mailbox, mut orders) = mpsc::channel::<Order>(WAITING_MAX);
-        match self.instances.mailboxes.lock().entry(self.key.clone()) {
+        let mut mailboxes = self.instances.mailboxes.lock();
+        if mailboxes
+            .keys()
+            .filter(|it| it.0.is_some() && it.0 == self.key.0)
+            .count()
+            >= OF_USER_MAX
+        {
+            return Err(Refusal::new(
+                429,
+                format_args!("A user has {OF_USER_MAX} consumers on a node at most"),
+            ));
+        }
+        match mailboxes.entry(self.key.clone()) {
             Entry::Vacant(entry) => drop(entry.insert(mailbox)),
             Entry::Occupied(_) => {
                 return Err(Refusal::new(
@@ -84,6 +98,7 @@ impl Named {
                 ));
             }
         }
+        drop(mailboxes);
         tokio::spawn(async move {
             while let Ok(Some(order)) = timeout(UNUSED_MAX, orders.recv()).await
                 && order(&mut instance).await

@@ -51,6 +51,7 @@ pub(crate) fn router(app: App) -> Router {
     let style = [(CONTENT_TYPE, "text/css; charset=utf-8")];
     routes
         .layer(Extension(Room::default()))
+        .layer(Extension(v3_records::Streams::default()))
         .layer(Extension(embedded::Parsed::default()))
         .layer(Extension(instances::Instances::default()))
         .route_layer(from_fn_with_state(app.clone(), service::admit))

@@ -1,7 +1,6 @@
 //! Brokers, topics and partitions, as version 2 shows them, and records from an offset on.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use axum::Extension;
 use axum::extract::{Path, Query};
@@ -68,9 +67,9 @@ pub(super) struct OffsetRange {
 pub(super) struct From {
     offset: i64,
     /// How long to wait for a record, in milliseconds.
-    timeout: Option<u64>,
+    timeout: Option<i64>,
     /// One record is returned even if it is larger.
-    max_bytes: Option<usize>,
+    max_bytes: Option<i64>,
 }
 
 /// Lists the brokers.
@@ -183,7 +182,7 @@ pub(super) async fn partition_records(
     };
     let mut consumer = Consumer::new(client, config);
     consumer.assign(TopicPartition::new(name, index), from.offset);
-    let wait = wait_of(from.timeout).max(Duration::from_millis(100));
+    let wait = wait_of(from.timeout);
     let records = Box::pin(consumer.poll(wait)).await?;
     let embedding = Embedding::in_header(&headers, ACCEPT).unwrap_or(Embedding::Binary);
     let shown = schemas

@@ -43,6 +43,14 @@ impl FromRequestParts<App> for Cluster {
             .node()
             .cluster_id()
             .ok_or_else(|| ApiError::starting(app.node().readiness()))?;
+        let is_change =
+            !parts.method.is_safe() && parts.uri.path().split('/').nth(6) != Some("records");
+        if is_change && app.config().http.is_read_only {
+            return Err(Refusal::new(
+                40301,
+                "This node changes no topics over HTTP: it has http.read.only",
+            ));
+        }
         match parts.uri.path().split('/').nth(3) {
             Some(named) if named != id => {
                 Err(Refusal::new(404, format_args!("This is the cluster {id}")))

@@ -37,6 +37,10 @@ const SILENT_MAX: Duration = Duration::from_mins(1);
 /// Ways to name a schema that a stream remembers.
 const CHOICES_MAX: usize = 8;
 
+/// Streams have room of their own, since they stay for hours.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Streams(Room);
+
 /// A record to write.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(super) struct StreamedRecord {
@@ -86,7 +90,7 @@ struct Choice {
     request_body = StreamedRecord, responses((status = OK, body = Object)))]
 pub(super) async fn produce_records(
     State(app): State<App>,
-    Extension(room): Extension<Room>,
+    Extension(streams): Extension<Streams>,
     schemas: Schemas,
     cluster: Cluster,
     peer: Peer,
@@ -95,8 +99,8 @@ pub(super) async fn produce_records(
 ) -> Response {
     let Cluster { id, headers, .. } = cluster;
     let writer = Writer {
-        // Streams stay open, so each counts for a usual record.
-        _held: room.hold(&headers, RECORD_BYTES_MAX / 8).await,
+        // Each counts for a large record, not for the largest.
+        _held: streams.0.hold(&headers, RECORD_BYTES_MAX / 8).await,
         objects: Objects::new(request.into_body().into_data_stream()),
         schemas,
         chosen: HashMap::new(),

@@ -14,6 +14,7 @@ mod node;
 mod replicas;
 mod requests;
 mod scrape;
+mod validation;
 
 use std::time::Duration;
 

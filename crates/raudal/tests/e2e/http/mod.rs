@@ -7,5 +7,7 @@ mod listener;
 mod logins;
 mod metrics;
 mod records;
+mod rest;
+mod schemas;
 mod support;
 mod topics;

@@ -17,6 +17,10 @@ use tokio::time::{sleep, timeout};
 
 use crate::support::{PATIENCE, Server, write};
 
+/// The lines that switch the schema registry and the REST proxy on.
+pub(crate) const SERVICES: &str =
+    "schema.registry.listeners=HTTP://127.0.0.1:0\nrest.proxy.listeners=HTTP://127.0.0.1:0";
+
 /// A lone node with these further lines in its file, and a client of its first HTTP listener.
 pub(crate) fn lone(lines: &str) -> (TempDir, Server, Http) {
     let dir = TempDir::new().expect("a folder");
@@ -71,7 +75,12 @@ impl Http {
 
     /// Of the first listener that the server has named when it started.
     pub(crate) fn of(server: &Server) -> Self {
-        let first = server.started["http"]
+        Self::named(server, "http")
+    }
+
+    /// The same for the listeners that its log names in this field.
+    pub(crate) fn named(server: &Server, field: &str) -> Self {
+        let first = server.started[field]
             .as_str()
             .and_then(|it| it.split(',').next());
         let (_scheme, address) = first

@@ -1,0 +1,125 @@
+//! Refuses a file before it is compiled if the compiler would take too much stack, time or memory for it.
+
+use prost_reflect::prost_types::FileDescriptorProto;
+use prost_reflect::{DynamicMessage, ReflectMessage as _, Value};
+
+use crate::{Error, Result};
+
+/// Of brackets, as protoc has it for messages, and of the parts of a name. The compiler goes into both by recursion.
+const NESTING_MAX: usize = 32;
+/// A full name is stored for each field in it.
+const NAME_BYTES_MAX: usize = 500;
+/// Lists of a descriptor whose items the compiler compares with each other.
+const COUNTS_MAX: [(&str, usize); 8] = [
+    ("field", 2000),
+    ("value", 10_000),
+    ("extension", 500),
+    ("oneof_decl", 500),
+    ("reserved_range", 200),
+    ("extension_range", 20),
+    ("reserved_name", 500),
+    ("uninterpreted_option", 200),
+];
+
+pub(super) fn check_text(text: &str) -> Result<()> {
+    let (mut depth, mut parts, mut rest) = (0_usize, 0, text.as_bytes());
+    let skip_past = |rest: &mut &[u8], end: &[u8]| {
+        let at = rest.windows(end.len()).position(|it| it == end);
+        *rest = at.map_or(&[], |at| &rest[at + end.len()..]);
+    };
+    while let Some(byte) = rest.split_off_first() {
+        match (byte, rest.first()) {
+            (b'{' | b'[' | b'<', _) => depth += 1,
+            (b'}' | b']' | b'>', _) => depth = depth.saturating_sub(1),
+            (b'.', _) => parts += 1,
+            (b';' | b',' | b'=' | b':', _) => parts = 0,
+            (b'/', Some(b'/')) | (b'#', _) => skip_past(&mut rest, b"\n"),
+            (b'/', Some(b'*')) => {
+                rest = &rest[1..];
+                skip_past(&mut rest, b"*/");
+            }
+            (quote @ (b'"' | b'\''), _) => {
+                while let Some(inner) = rest
+                    .split_off_first()
+                    .filter(|it| ![*quote, b'\n'].contains(it))
+                {
+                    if *inner == b'\\' {
+                        rest.split_off_first();
+                    }
+                }
+            }
+            _ => {}
+        }
+        if depth.max(parts) > NESTING_MAX {
+            return Err(Error::too_deep());
+        }
+    }
+    Ok(())
+}
+
+/// `is_compiled`: a client has sent it, so its options have been read already.
+pub(super) fn check_descriptor(file: &FileDescriptorProto, is_compiled: bool) -> Result<()> {
+    if !["", "proto2", "proto3"].contains(&file.syntax()) {
+        return Err(Error::invalid("its syntax is neither proto2 nor proto3"));
+    }
+    if file
+        .public_dependency
+        .iter()
+        .any(|it| !usize::try_from(*it).is_ok_and(|it| it < file.dependency.len()))
+    {
+        return Err(Error::invalid("a public import is none of its imports"));
+    }
+    let mut tree = DynamicMessage::new(file.descriptor());
+    tree.transcode_from(file).map_err(Error::invalid)?;
+    tree.clear_field_by_name("name");
+    check_part(&tree, file.package().len(), is_compiled)
+}
+
+fn check_part(part: &DynamicMessage, mut name_bytes: usize, is_compiled: bool) -> Result<()> {
+    name_bytes += part
+        .get_field_by_name("name")
+        .map_or(0, |it| it.as_str().map_or(0, str::len));
+    if name_bytes > NAME_BYTES_MAX {
+        return Err(Error::invalid(format_args!(
+            "a full name has more than {NAME_BYTES_MAX} bytes"
+        )));
+    }
+    for (field, value) in part.fields() {
+        let items = value.as_list().unwrap_or(std::slice::from_ref(value));
+        let most = COUNTS_MAX.iter().find(|it| it.0 == field.name());
+        if let Some((name, most)) = most.filter(|it| items.len() > it.1) {
+            return Err(Error::invalid(format_args!(
+                "a part of it has more than {most} of the kind {name}"
+            )));
+        }
+        if is_compiled && field.name() == "uninterpreted_option" {
+            return Err(Error::invalid(
+                "the descriptor has options that were not compiled",
+            ));
+        }
+        for inner in items.iter().filter_map(Value::as_message) {
+            if inner
+                .get_field_by_name("map_entry")
+                .is_some_and(|it| it.as_bool() == Some(true))
+            {
+                check_map_entry(part)?;
+            }
+            check_part(inner, name_bytes, is_compiled)?;
+        }
+    }
+    Ok(())
+}
+
+fn check_map_entry(message: &DynamicMessage) -> Result<()> {
+    let fields = message.get_field_by_name("field");
+    let fields = fields
+        .as_deref()
+        .and_then(Value::as_list)
+        .into_iter()
+        .flatten();
+    let numbers = fields.map(|it| it.as_message()?.get_field_by_name("number")?.as_i32());
+    let is_entry = numbers.eq([Some(1), Some(2)]);
+    is_entry
+        .then_some(())
+        .ok_or_else(|| Error::invalid("the entry of a map has the fields 1 and 2"))
+}
