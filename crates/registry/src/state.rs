@@ -113,7 +113,7 @@ impl State {
                 }
             }
             Key::Context { context, .. } => {
-                self.context_mut(&context).is_recorded = value.is_some()
+                self.context_mut(&context).is_recorded = value.is_some();
             }
             Key::Noop {
                 context: Some(context),

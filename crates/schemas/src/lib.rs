@@ -13,6 +13,7 @@
 
 mod avro;
 mod budget;
+mod dependency;
 mod findings;
 mod json;
 mod pattern;
@@ -22,8 +23,9 @@ pub mod wire;
 mod xml;
 
 pub use budget::{Budget, Error, Result};
+pub use dependency::Dependency;
 pub use findings::Incompatibility;
-pub use schema::{Dependency, Format, Schema};
+pub use schema::{Format, Schema};
 
 #[cfg(test)]
 mod testing;

@@ -115,7 +115,7 @@ fn translate(text: &str, dialect: Dialect) -> String {
                 out.push_str("--");
             }
             ('[', Dialect::Ecma) | ('&' | '~', _) if class_depth > 0 => {
-                out.extend(['\\', character])
+                out.extend(['\\', character]);
             }
             ('^' | '$', Dialect::Xml) if class_depth == 0 => out.extend(['\\', character]),
             _ => {

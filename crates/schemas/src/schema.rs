@@ -1,9 +1,8 @@
 //! A schema of any format.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 
+use crate::dependency::Dependency;
 use crate::findings::Findings;
 use crate::wire::Payload;
 use crate::{Budget, Error, Incompatibility, Result, avro, json, protobuf, xml};
@@ -45,15 +44,6 @@ impl Format {
         let mut all = Self::ALL.into_iter();
         all.find(|format| format.name().eq_ignore_ascii_case(name))
     }
-}
-
-/// A schema that another one refers to.
-#[derive(Clone, Debug)]
-pub struct Dependency {
-    /// What the other one calls it: a type's full name, a `$ref`, an import's file or a `schemaLocation`.
-    pub name: String,
-    /// In the same format.
-    pub text: Arc<str>,
 }
 
 /// A valid schema with all that it refers to.

@@ -16,7 +16,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("coordinator", &["types", "protocol", "metadata"]),
     ("telemetry", &["types", "metrics", "protocol", "config"]),
     ("schemas", &[]),
-    ("registry", &["security", "schemas"]),
+    ("registry", &["types", "security", "schemas"]),
     // effects
     ("storage", &["types", "metrics", "protocol"]),
     ("net", &["types", "metrics", "protocol", "security"]),

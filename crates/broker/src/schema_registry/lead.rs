@@ -69,7 +69,7 @@ pub(super) async fn answer(
                     &state,
                     &partition,
                     &mut state.schema_host.loaded.lock(),
-                ))
+                ));
             }));
             Ok(reply)
         }

@@ -58,6 +58,16 @@ const LINES: &[&str] = &[
     "quorum replication",
     "quorum status",
     "quorum voters",
+    "registry config t-value",
+    "registry mode",
+    "registry schema check t-value enum-2.avsc",
+    "registry schema diff t-value",
+    "registry schema get --id 1",
+    "registry schema get t-value",
+    "registry schema register t-value enum-2.avsc",
+    "registry subject delete t-value --dry-run --yes",
+    "registry subject describe t-value",
+    "registry subject list",
     "topic add-partitions t --to 9 --dry-run",
     "topic create u -p 1 --dry-run",
     "topic delete t --dry-run --yes",
@@ -77,7 +87,12 @@ const LINES: &[&str] = &[
 
 /// Prints everything once for people and once for programs.
 pub(crate) fn stay(binary: &Path) {
-    let cluster = Cluster::start(binary, 3);
+    let cluster = Cluster::new(3);
+    // kcli asks the registry through the brokers' ports, so its own may be any.
+    let registry = "-c schema.registry.listeners=HTTP://127.0.0.1:0";
+    cluster
+        .kcli(&format!("{} {registry}", cluster.start_line(binary)))
+        .ok();
     let line = "topic create t --replica-assignment 1:2:3,2:3:1,3:1:2 -c segment.bytes=1048576";
     cluster.kcli(line).ok();
     // A producer gives all that it sends at once to one partition, and a partition without events has no log to dump.
@@ -89,6 +104,13 @@ pub(crate) fn stay(binary: &Path) {
         .ok();
     std::fs::write(cluster.path("line"), "a\n").expect("written");
     cluster.kcli("produce t line --transactional-id x").ok();
+    for (file, symbols) in [("enum-1.avsc", &["A"][..]), ("enum-2.avsc", &["A", "B"])] {
+        let schema = serde_json::json!({ "type": "enum", "name": "E", "symbols": symbols });
+        std::fs::write(cluster.path(file), schema.to_string()).expect("written");
+        cluster
+            .kcli(&format!("registry schema register t-value {file}"))
+            .ok();
+    }
     let mut member = member(&cluster);
     let mut promises = Promises::new();
     for line in LINES {

@@ -40,10 +40,10 @@ impl Writer<'_> {
         let mismatch = || Error::invalid(format_args!("{} is expected", schema.name_of(id)));
         match (&schema.types[id], value) {
             (Type::Primitive(primitive), _) => {
-                self.primitive(*primitive, value).ok_or_else(mismatch)?
+                self.primitive(*primitive, value).ok_or_else(mismatch)?;
             }
             (Type::Record(_, fields), Value::Object(object)) => {
-                self.record(fields, object, depth)?
+                self.record(fields, object, depth)?;
             }
             (Type::Enum(_, symbols), Value::String(symbol)) => {
                 self.count(*symbols.indexes.get(symbol).ok_or_else(mismatch)?);

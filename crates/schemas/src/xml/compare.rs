@@ -213,7 +213,7 @@ impl Comparison<'_, '_> {
                 _ if reader.particles[*part].is_optional()
                     || matches!(new.term, Term::Choice(_)) =>
                 {
-                    pairs.truncate(before)
+                    pairs.truncate(before);
                 }
                 _ => return Ok(false),
             }

@@ -352,7 +352,7 @@ fn is_day_of_its_month(date: &str) -> bool {
         .next()
         .and_then(|it| it.parse::<u64>().ok())
         .unwrap_or(0);
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
     let last = match parts.next() {
         Some("02") if is_leap => "29",
         Some("02") => "28",

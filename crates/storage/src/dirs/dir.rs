@@ -11,15 +11,22 @@ use types::{DirectoryId, Offset, TopicPartition};
 
 use super::hang::Watch;
 use super::rounds::Rounds;
-use super::summaries::Summarizing;
-use super::values::{DirStatus, Restart};
+use super::values::{DirStatus, Restart, SharedLog};
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskLock};
+use crate::files::summaries::Summaries;
 use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown};
 use crate::removals::Removals;
 use crate::{Error, LogDeps, MetaProperties, Shutdown};
 
 pub(super) const LOCK: &str = ".lock";
+
+/// Summaries on their way to the file. Only housekeeping and closing use it.
+#[derive(Debug, Default)]
+pub(super) struct Summarizing {
+    pub(super) due: Vec<(TopicPartition, SharedLog)>,
+    pub(super) made: Summaries,
+}
 
 /// Offsets by partition, as in a checkpoint file.
 pub(super) type Offsets = HashMap<TopicPartition, Offset>;

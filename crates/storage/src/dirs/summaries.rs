@@ -31,13 +31,6 @@ const ALL_BYTES_MAX: usize = 128 << 20;
 /// Folders that one round of housekeeping lists: the next flush waits for that, up to half a second.
 const FOLDERS_PER_ROUND: usize = 5000;
 
-/// Summaries on their way to the file. Only housekeeping and closing use it.
-#[derive(Debug, Default)]
-pub(super) struct Summarizing {
-    due: Vec<(TopicPartition, SharedLog)>,
-    made: Summaries,
-}
-
 impl LogDirs {
     /// The summaries for a start. After lost writes there are none: a file's size and time may have outlived its contents.
     pub(super) fn summaries_at_start(&self, dir: &Dir) -> Summaries {

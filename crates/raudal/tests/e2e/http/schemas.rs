@@ -31,9 +31,9 @@ async fn three() -> (Cluster, Vec<Http>) {
     };
     let cluster = Cluster::start(&Target::raudal(env!("CARGO_BIN_EXE_raudal").into()), layout)
         .await
-        .unwrap();
+        .expect("it starts");
     let nodes = (1..=3)
-        .map(|id| Http::at(cluster.registry_address(id).unwrap()))
+        .map(|id| Http::at(cluster.registry_address(id).expect("a registry")))
         .collect();
     (cluster, nodes)
 }
