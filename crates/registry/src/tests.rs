@@ -364,6 +364,16 @@ fn a_strong_association_owns_its_subject() {
 }
 
 #[test]
+fn one_request_does_not_give_a_subject_two_first_versions() {
+    let mut bench = Bench::default();
+    let part = |kind, field| json!({ "associationType": kind, "subject": "s", "lifecycle": "STRONG", "schema": avro(field) });
+    let parts = [part("key", "k"), part("value", "v")];
+    let wanted = json!({ "resourceName": "t", "resourceNamespace": "c", "resourceId": "1", "associations": parts });
+    assert!(bench.ask("POST /associations", wanted).is_number());
+    assert_eq!(bench.log.len(), 0);
+}
+
+#[test]
 fn a_megabyte_is_refused_and_ten_thousand_subjects_are_listed() {
     let mut bench = Bench::default();
     for size in [1_000_000, 999_900] {

@@ -206,10 +206,15 @@ impl Side {
                 .and_then(|it| it.record_name(payload))
                 .unwrap_or_default()
         };
+        // A schema that cannot be parsed has no record's name, so any name has to do.
+        let has_any_name = |prefix: &str| {
+            let mut subjects = known.bundle.subjects.iter();
+            known.schema.is_none() && subjects.any(|it| it.starts_with(prefix))
+        };
         let subject = match self.strategy {
             SubjectStrategy::Topic => format!("{topic}-{}", self.name),
-            // Without its record's name any subject has to do.
-            _ if known.schema.is_none() && !known.bundle.subjects.is_empty() => return Ok(known),
+            SubjectStrategy::Record if has_any_name("") => return Ok(known),
+            SubjectStrategy::TopicRecord if has_any_name(&format!("{topic}-")) => return Ok(known),
             SubjectStrategy::Record => record_name(),
             SubjectStrategy::TopicRecord => format!("{topic}-{}", record_name()),
         };

@@ -121,6 +121,12 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
         {
             return Err(invalid("each associationType may be there once"));
         }
+        // All parts are decided against the state before them.
+        let is_strong = |it: &Association| it.lifecycle == Lifecycle::Strong;
+        let mut sharing = made.iter().filter(|it| it.key.subject == new.key.subject);
+        if sharing.any(|it| is_strong(it) || is_strong(&new)) {
+            return Err(invalid("a strong association has its subject to itself"));
+        }
         made.push(new);
     }
     let part = |it: &Association| {

@@ -74,7 +74,9 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
         .associations
         .keys()
         .filter(|it| live.contains(&*it.subject));
-    let associated = associations.map(|it| format!("{}-{}", it.resource_name, it.association_type));
+    let associated = associations
+        .map(|it| format!("{}-{}", it.resource_name, it.association_type))
+        .filter(|it| request.may(Operation::Describe, it));
     let aliases = request
         .state
         .configs
@@ -82,7 +84,7 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
         .filter(|(_, it)| it.alias.is_some());
     let aliases = aliases
         .map(|(name, _)| name.as_str())
-        .filter(|it| live.contains(&*request.subject(it)));
+        .filter(|it| live.contains(&*request.subject(it)) && request.may(Operation::Describe, it));
     let own = live
         .iter()
         .copied()

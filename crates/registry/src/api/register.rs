@@ -143,13 +143,12 @@ pub(super) fn under(
         .map_or(Some(1), |it| it.number.checked_add(1));
     let next = next.ok_or_else(|| Reply::error(42205, "The subject has used up its versions"))?;
     match (request.state.mode_of(subject), id) {
-        (Mode::Import, Some(id)) => import(
-            request,
-            subject,
-            number.filter(|it| *it > 0).unwrap_or(next),
-            id,
-            content,
-        ),
+        (Mode::Import, Some(id)) => {
+            // Ids are shared by all subjects, and an import may take any.
+            request.require(Operation::AlterConfigs, "")?;
+            let number = number.filter(|it| *it > 0).unwrap_or(next);
+            import(request, subject, number, id, content)
+        }
         (Mode::Import, None) => Err(not_permitted(
             subject,
             "is in import mode, where a schema comes with its id",
@@ -313,6 +312,15 @@ fn evolve(
             40908,
             format_args!("The association of subject '{subject}' is frozen"),
         ));
+    }
+    // Brokers cannot validate encoded payloads, so to begin with that is to change what the topic takes.
+    let is_encoded = |it: &Content| it.rule_set.as_ref().is_some_and(RuleSet::encodes_payloads);
+    let without_rules = Content {
+        rule_set: None,
+        ..candidate.content.clone()
+    };
+    if is_encoded(&candidate.content) && !is_encoded(&inherit(request, subject, without_rules)) {
+        request.require(Operation::AlterConfigs, subject)?;
     }
     for reference in &candidate.content.references {
         let referred = subject::qualify(&reference.subject, context);

@@ -195,6 +195,17 @@ async fn a_subject_has_the_access_rules_of_its_topic() {
         40301
     );
     assert_eq!(register(&ana, "pagos-key", fixed(3)).await["id"], 4);
+    let mut encoded = fixed(3);
+    encoded["ruleSet"] = json!({ "encodingRules": [{ "name": "x", "type": "ENCRYPT_PAYLOAD" }] });
+    let refusal = register(&ana, "pagos-key", encoded.clone()).await;
+    assert_eq!(refusal["error_code"], 40301, "it would end validation");
+    assert_eq!(register(&root, "pagos-key", encoded).await["id"], 5);
+    let import = Some(json!({ "mode": "IMPORT" }));
+    root.send("PUT", "/mode/pagos-key?force=true", import).await;
+    let mut imported = fixed(4);
+    imported["id"] = json!(i32::MAX);
+    let refusal = register(&ana, "pagos-key", imported).await;
+    assert_eq!(refusal["error_code"], 40301, "it would use up the ids");
     for (method, path) in [
         ("DELETE", "/subjects/pagos-key"),
         ("PUT", "/config/pagos-key"),
