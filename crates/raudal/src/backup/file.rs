@@ -208,10 +208,10 @@ mod tests {
         let newer = decode(&Bytes::from_static(b"raudal metadata backup 2\nx=1\n\n"));
         assert_eq!(newer, Err(Unusable::Newer));
         assert_eq!(
-            check_level(8),
+            check_level(9),
             Err(Unusable::NewerCluster {
-                found: 8,
-                newest: 7
+                found: 9,
+                newest: 8
             })
         );
     }
