@@ -28,14 +28,8 @@ fn main() -> Result<(), Box<dyn Error>> {
 fn write(registry: &SrSettings, request: &Value) -> Answer {
     let topic = text(&request["topics"]["AVRO"]);
     let register = |at: usize| {
-        let schema = SuppliedSchema {
-            name: None,
-            schema_type: SchemaType::Avro,
-            schema: text(&request["versions"]["AVRO"][at]),
-            references: Vec::new(),
-            properties: None,
-            tags: None,
-        };
+        let version = text(&request["versions"]["AVRO"][at]);
+        let schema = SuppliedSchema::new(None, SchemaType::Avro, version);
         post_schema(registry, format!("{topic}-value"), schema)
     };
     let mut records = Vec::new();
