@@ -124,6 +124,12 @@ enum RuleMode {
 }
 
 impl Content {
+    /// Whether its rules encode payloads, which brokers then cannot check.
+    pub(crate) fn is_encoded(&self) -> bool {
+        let mut rules = self.rule_set.iter().flat_map(|it| &it.encoding_rules);
+        rules.any(|it| !it.disabled)
+    }
+
     pub(crate) fn type_name(&self) -> &str {
         self.schema_type.as_deref().unwrap_or(Format::Avro.name())
     }
@@ -223,10 +229,6 @@ impl RuleSet {
             &self.domain_rules,
             &self.encoding_rules,
         ]
-    }
-
-    pub(crate) fn encodes_payloads(&self) -> bool {
-        self.encoding_rules.iter().any(|it| !it.disabled)
     }
 
     /// What is wrong with it.

@@ -122,9 +122,8 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
             return Err(invalid("each associationType may be there once"));
         }
         // All parts are decided against the state before them.
-        let is_strong = |it: &Association| it.lifecycle == Lifecycle::Strong;
         let mut sharing = made.iter().filter(|it| it.key.subject == new.key.subject);
-        if sharing.any(|it| is_strong(it) || is_strong(&new)) {
+        if sharing.any(|it| are_exclusive(it, &new)) {
             return Err(invalid("a strong association has its subject to itself"));
         }
         made.push(new);
@@ -144,6 +143,11 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
         "resourceType": TOPIC,
         "associations": made.iter().map(part).collect::<Value>(),
     })))
+}
+
+/// Whether the two cannot have the same subject.
+fn are_exclusive(one: &Association, other: &Association) -> bool {
+    [one.lifecycle, other.lifecycle].contains(&Lifecycle::Strong)
 }
 
 fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<Association> {
@@ -175,11 +179,9 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
             format_args!("An association of type '{kind}' already exists for resource '{name}'"),
         ));
     }
-    let is_exclusive =
-        |it: &Association| [it.lifecycle, new.lifecycle].contains(&Lifecycle::Strong);
     if state
         .associations_of(subject)
-        .any(|it| it.key != new.key && is_exclusive(it))
+        .any(|it| it.key != new.key && are_exclusive(it, &new))
     {
         return Err(Reply::error(
             40904,

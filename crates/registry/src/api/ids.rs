@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::references::{dependencies, formatted};
 use super::request::{Request, Routed, no_route};
-use crate::content::RuleSet;
 use crate::state::Version;
 use crate::{Bundle, Reply, subject};
 
@@ -104,10 +103,7 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
             .map(|(_, name)| name.to_owned())
             .chain(associated)
             .collect(),
-        is_encoded: content
-            .rule_set
-            .as_ref()
-            .is_some_and(RuleSet::encodes_payloads),
+        is_encoded: content.is_encoded(),
     }))
 }
 

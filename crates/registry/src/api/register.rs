@@ -314,12 +314,11 @@ fn evolve(
         ));
     }
     // Brokers cannot validate encoded payloads, so to begin with that is to change what the topic takes.
-    let is_encoded = |it: &Content| it.rule_set.as_ref().is_some_and(RuleSet::encodes_payloads);
-    let without_rules = Content {
+    let without_rules = || Content {
         rule_set: None,
         ..candidate.content.clone()
     };
-    if is_encoded(&candidate.content) && !is_encoded(&inherit(request, subject, without_rules)) {
+    if candidate.content.is_encoded() && !inherit(request, subject, without_rules()).is_encoded() {
         request.require(Operation::AlterConfigs, subject)?;
     }
     for reference in &candidate.content.references {
