@@ -7,7 +7,7 @@ use clap::{CommandFactory as _, Parser as _};
 use clap_complete::CompleteEnv;
 
 use crate::cli::{self, Cli, Command, for_help, with_brokers_as_bootstrap};
-use crate::cmd::{broker, cluster, partition};
+use crate::cmd::{broker, cluster, migrate, mirror, partition};
 use crate::context::{Context, output_before_context};
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
@@ -117,6 +117,8 @@ async fn carry_out(command: Command, context: &Context) -> Result {
             | Command::Consume(_)
             | Command::Perf(_)
             | Command::Drill(_)
+            | Command::Mirror(mirror::Command::Run(_))
+            | Command::Migrate(migrate::Command::Run(_))
             | Command::Partition(partition::Command::Move(_) | partition::Command::Rebalance(_))
             | Command::Broker(broker::Command::Drain(_) | broker::Command::Decommission(_))
             | Command::Cluster(cluster::Command::Roll(_) | cluster::Command::Grow(_))

@@ -81,6 +81,12 @@ pub(crate) enum Command {
     /// The metadata quorum
     #[command(subcommand)]
     Quorum(cmd::quorum::Command),
+    /// Copy topics and the offsets of groups to a second cluster, and move groups there
+    #[command(subcommand)]
+    Mirror(cmd::mirror::Command),
+    /// Move from Apache Kafka to this cluster
+    #[command(subcommand)]
+    Migrate(cmd::migrate::Command),
     /// What happened in the cluster: elections, fencing, replicas out of sync, changes
     Events(cmd::events::Events),
     /// Who changed a topic, a broker or a user, when, and from what to what
@@ -134,6 +140,8 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Broker(command) => cmd::broker::run(command, context).await,
         Command::Partition(command) => cmd::partition::run(command, context).await,
         Command::Quorum(command) => cmd::quorum::run(command, context).await,
+        Command::Mirror(command) => cmd::mirror::run(command, context).await,
+        Command::Migrate(command) => cmd::migrate::run(command, context).await,
         Command::Events(events) => cmd::events::run(events, context).await,
         Command::History(history) => cmd::events::history(history, context).await,
         Command::Security(command) => cmd::security::run(&command, context),

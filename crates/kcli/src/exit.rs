@@ -42,7 +42,8 @@ EXIT CODES
     4  authentication or authorisation failed
     5  a destructive command was not confirmed; nothing was done
    10  the cluster answered and is not healthy, or a drill or an audit could not prove everything
-   11  a drill or an audit found a broken promise: acknowledged records lost, replicas that differ
+   11  a drill or an audit found a broken promise: acknowledged records lost, replicas that differ;
+       or a mirror's copy lacks a record
    12  a drill was to strike a node, and nothing shows that it went down, so nothing was proved
   130  interrupted (Ctrl-C or SIGTERM)
 

@@ -130,6 +130,19 @@ impl From<AskError> for Failure {
     }
 }
 
+impl From<mirror::Error> for Failure {
+    fn from(error: mirror::Error) -> Self {
+        match error {
+            // The usual hints are about the options of one cluster.
+            mirror::Error::Cluster { alias, error } => Self {
+                hints: Vec::new(),
+                ..Self::from(*error).at(&alias)
+            },
+            other => Self::failed(other.to_string()),
+        }
+    }
+}
+
 impl From<std::io::Error> for Failure {
     fn from(error: std::io::Error) -> Self {
         Self::failed(error.to_string())

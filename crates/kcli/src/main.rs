@@ -30,6 +30,7 @@ mod numbers;
 mod offset_spec;
 mod output;
 mod password;
+mod progress;
 #[cfg(test)]
 #[path = "../tests/promises/mod.rs"]
 mod promises;

@@ -52,6 +52,13 @@ impl Sources {
         Ok(sources)
     }
 
+    /// The settings of one properties file alone, for a second cluster.
+    pub(crate) fn of_file(path: &Path) -> Result<Self> {
+        let mut sources = Self::default();
+        sources.add_properties_file(path)?;
+        Ok(sources)
+    }
+
     /// Applies all settings in order, so that the source with the highest precedence wins.
     pub(crate) fn apply(&self, settings: &mut Settings, security: &mut Security) -> Result {
         for setting in &self.settings {

@@ -11,6 +11,10 @@ pub(crate) fn run(args: &CheckConfig) -> Result<(), Failure> {
     let config = settings::load(Some(&args.file), &args.overrides.overrides)?;
     settings::check_certificates(&config)?;
     crate::otel::receiver(&config)?;
+    let mirror = crate::mirroring::settings(&config)?;
+    for note in mirror.iter().flat_map(|it| &it.notes) {
+        say(&format!("note: mirror: {note}"));
+    }
     for warning in &config.warnings {
         say(&format!("warning: {warning}"));
     }

@@ -20,6 +20,7 @@ mod joining;
 mod listening;
 mod logging;
 mod machine;
+mod mirroring;
 mod node;
 mod otel;
 mod outside;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! start   HTTP answered ─► directories locked ─► controller ─► broker registers ─► clients served
-//! stop    broker hands over, closes its logs ─► controller ─► directories unlocked
+//! stop    mirror ─► broker hands over, closes its logs ─► controller ─► directories unlocked
 //! ```
 
 mod late;
@@ -24,6 +24,7 @@ use crate::data::{Directories, UnopenedDirectories};
 use crate::failure::{Failure, listen_remedy};
 use crate::http::Http;
 use crate::logging;
+use crate::mirroring::{self, Mirroring};
 use crate::otel;
 use crate::quorum::Quorum;
 use crate::settings;
@@ -48,6 +49,7 @@ async fn run_for(
     let mut signals = StopSignals::listen()
         .map_err(|error| Failure::Other(format!("cannot listen for signals: {error}")))?;
     log_warnings(&config);
+    let mirror = mirroring::settings(&config)?;
     let config = Arc::new(config);
     let clock = Arc::new(clock);
     let starting = async {
@@ -74,6 +76,7 @@ async fn run_for(
     http.started(node.broker.as_ref());
     node.log_started(&config, &http, clock.monotonic());
     node.log_news(&config).await;
+    let mirror = mirror.map(Mirroring::start).transpose()?;
     supervisor.ready();
     let watching = node
         .watchdog()
@@ -93,8 +96,15 @@ async fn run_for(
     http.stopping();
     supervisor.stopping();
     let asked = clock.monotonic();
+    let stopping = async {
+        // After a failure the node must not linger, and another one's mirror finds out what was copied.
+        if let Some(mirror) = mirror.filter(|_| outcome.is_ok()) {
+            mirror.stop().await;
+        }
+        node.stop().await;
+    };
     tokio::select! {
-        () = supervisor.wait_for_stop(node.stop()) => {
+        () = supervisor.wait_for_stop(stopping) => {
             info!(took_ms = milliseconds(clock.monotonic() - asked), "stopped");
             outcome
         }

@@ -56,6 +56,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "inspect",
         &["types", "events", "protocol", "config", "client", "rpc"],
     ),
+    (
+        "mirror",
+        &["types", "protocol", "security", "config", "client"],
+    ),
     // the laboratory
     (
         "lab",
@@ -88,6 +92,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "controller",
             "broker",
             "registry",
+            "mirror",
             "web",
         ],
     ),
@@ -95,7 +100,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "kcli",
         &[
             "types", "protocol", "security", "config", "storage", "client", "inspect", "net",
-            "rpc", "lab",
+            "rpc", "lab", "mirror",
         ],
     ),
     // tests across crates

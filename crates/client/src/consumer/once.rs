@@ -77,6 +77,23 @@ impl Client {
             fetch_bytes_max: bytes_max,
             ..ConsumerConfig::default()
         };
+        self.fetch_slices(node_id, asked, &config).await
+    }
+
+    /// As [`Client::fetch_once`], with the isolation level, the size and the time to wait for records of `config`. A
+    /// fetch that waits holds up the other single fetches of this client from that broker.
+    ///
+    /// # Errors
+    /// The request as a whole failed. It is not repeated.
+    ///
+    /// # Cancel safety
+    /// Cancel-safe.
+    pub async fn fetch_slices(
+        &self,
+        node_id: i32,
+        asked: &[SliceRequest],
+        config: &ConsumerConfig,
+    ) -> Result<FetchOutcome> {
         // The response names topics by id. They are looked up among those asked for, however many the client knows.
         let mut known = wire::Names::new();
         let mut wanted = Vec::with_capacity(asked.len());
@@ -92,13 +109,13 @@ impl Client {
             });
             known.insert(topic.id, Arc::clone(&topic.name));
         }
-        let response = super::fetch(self, &config, (Lane::Browse, node_id), &wanted).await?;
+        let response = super::fetch(self, config, (Lane::Browse, node_id), &wanted).await?;
         let what = || format!("fetch from broker {node_id}");
         Error::check(response.error_code, None, what)?;
         let pause = response.pause();
         let answers = wire::answers(response, &known).into_iter();
         let slices = answers.map(|(partition, answer)| {
-            let slice = Slice::of(&partition, answer, isolation_level);
+            let slice = Slice::of(&partition, answer, config.isolation_level);
             (partition, slice)
         });
         let slices = slices.collect();
@@ -143,6 +160,12 @@ impl FetchedBatch {
     #[must_use]
     pub fn span(&self) -> Range<Offset> {
         self.batch.header.base_offset..self.batch.header.next_offset()
+    }
+
+    /// The batch as the broker has sent it. Its checksum is not checked yet.
+    #[must_use]
+    pub fn into_batch(self) -> Batch {
+        self.batch
     }
 
     /// Checks the checksum, and decompresses the records.

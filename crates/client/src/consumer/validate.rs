@@ -18,6 +18,7 @@ use types::{Offset, TopicPartition};
 
 use super::events::Event;
 use super::{Consumer, Place, Position};
+use crate::metadata::Partition;
 use crate::{Client, Error, Result};
 
 /// Kafka's replica id of consumers.
@@ -101,6 +102,23 @@ impl Consumer {
         tracing::warn!(%partition, %error, "going on from there");
         self.reading.assign(partition, place);
         Ok(())
+    }
+}
+
+impl Client {
+    /// Asks the partition's leader where the records of a leader epoch end in its log; -1 if it does not know the
+    /// epoch. A reader that is further has read records that an unclean election has removed.
+    ///
+    /// # Errors
+    /// The request failed. It is not repeated.
+    pub async fn epoch_end(
+        &self,
+        partition: &TopicPartition,
+        leader: &Partition,
+        leader_epoch: i32,
+    ) -> Result<Offset> {
+        let asked = (partition, leader.leader_epoch, leader_epoch);
+        epoch_end(self, leader.leader, asked).await
     }
 }
 

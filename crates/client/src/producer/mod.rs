@@ -11,6 +11,7 @@
 
 mod accumulator;
 mod batch;
+mod once;
 mod partition;
 mod pass;
 mod record;
@@ -31,6 +32,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock};
 
+pub use once::{Appender, SealedBatch};
 pub use protocol::records::{Compression, RecordHeader};
 pub use record::{Delivery, Receipt, Record, Trouble};
 

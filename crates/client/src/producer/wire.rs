@@ -37,7 +37,12 @@ pub(super) fn version_cap(parcels: &[Parcel], protocol: Option<TransactionProtoc
     if protocol == Some(TransactionProtocol::V1) {
         return FIRST_PROTOCOL_MAX;
     }
-    match parcels.iter().any(|parcel| parcel.topic.id.is_zero()) {
+    cap_for(parcels.iter().map(|parcel| &*parcel.topic))
+}
+
+/// The highest version for these topics outside of transactions.
+pub(super) fn cap_for<'a>(mut topics: impl Iterator<Item = &'a Topic>) -> i16 {
+    match topics.any(|topic| topic.id.is_zero()) {
         true => TOPIC_IDS_SINCE - 1,
         false => i16::MAX,
     }
@@ -50,24 +55,33 @@ pub(super) fn request(
     timeout_ms: i32,
     version: i16,
 ) -> ProduceRequest {
-    let mut topics: Vec<TopicProduceData> = Vec::new();
-    let mut places: HashMap<&str, usize> = HashMap::new();
-    for parcel in parcels {
-        let place = *places.entry(&parcel.topic.name).or_insert_with(|| {
-            topics.push(topic_data(&parcel.topic, version));
-            topics.len() - 1
-        });
-        topics[place].partition_data.push(PartitionProduceData {
-            index: parcel.partition,
-            records: Some(RecordSet::from(parcel.bytes.clone())),
-        });
-    }
+    let batches = parcels.iter();
+    let batches = batches.map(|it| (&*it.topic, it.partition, RecordSet::from(it.bytes.clone())));
     ProduceRequest {
         transactional_id,
         acks,
         timeout_ms,
-        topic_data: topics,
+        topic_data: by_topic(batches, version),
     }
+}
+
+/// Batches as a request has them.
+pub(super) fn by_topic<'a>(
+    batches: impl Iterator<Item = (&'a Topic, PartitionIndex, RecordSet)>,
+    version: i16,
+) -> Vec<TopicProduceData> {
+    let mut topics: Vec<TopicProduceData> = Vec::new();
+    let mut places: HashMap<&str, usize> = HashMap::new();
+    for (topic, index, records) in batches {
+        let place = *places.entry(&topic.name).or_insert_with(|| {
+            topics.push(topic_data(topic, version));
+            topics.len() - 1
+        });
+        let records = Some(records);
+        let batch = PartitionProduceData { index, records };
+        topics[place].partition_data.push(batch);
+    }
+    topics
 }
 
 fn topic_data(topic: &Topic, version: i16) -> TopicProduceData {
@@ -131,28 +145,14 @@ pub(super) fn results(
             return failed.collect();
         }
     };
-    let mut by_id: HashMap<(Uuid, i32), &PartitionProduceResponse> = HashMap::new();
-    let mut by_name: HashMap<(&str, i32), &PartitionProduceResponse> = HashMap::new();
-    for topic in &response.responses {
-        for partition in &topic.partition_responses {
-            if topic.topic_id.is_zero() {
-                by_name.insert((&topic.name, partition.index), partition);
-            } else {
-                by_id.insert((topic.topic_id, partition.index), partition);
-            }
-        }
-    }
+    let answers = Answers::of(&response);
     let result_of = |parcel: &Parcel| {
-        let found = by_id
-            .get(&(parcel.topic.id, parcel.partition))
-            .or_else(|| by_name.get(&(&*parcel.topic.name, parcel.partition)));
-        match found {
-            Some(answer) => outcome(parcel, answer, now),
-            None => Err(Error::Malformed {
-                what: "answer to Produce".to_owned(),
-                reason: format!("{}-{} is missing", parcel.topic.name, parcel.partition),
-            }),
-        }
+        let answer = answers.accepted(&parcel.topic, parcel.partition)?;
+        Ok(Outcome::Written(Written {
+            base_offset: answer.base_offset,
+            append_time_ms: answer.log_append_time_ms,
+            at: now,
+        }))
     };
     let judged = parcels.into_iter().map(|parcel| {
         let result = result_of(&parcel);
@@ -179,21 +179,52 @@ pub(super) fn unanswered(parcels: &[Parcel]) -> ProduceResponse {
     }
 }
 
-fn outcome(parcel: &Parcel, answer: &PartitionProduceResponse, at: Instant) -> Result<Outcome> {
-    let record_error = answer.record_errors.iter().find_map(|record| {
-        let text = record.batch_index_error_message.as_deref()?;
-        Some(format!(
-            "record {} of the batch: {text}",
-            record.batch_index
-        ))
-    });
-    let message = record_error.as_deref().or(answer.error_message.as_deref());
-    Error::check(answer.error_code, message, || {
-        format!("produce to {}-{}", parcel.topic.name, parcel.partition)
-    })?;
-    Ok(Outcome::Written(Written {
-        base_offset: answer.base_offset,
-        append_time_ms: answer.log_append_time_ms,
-        at,
-    }))
+/// The partitions of a response, which names topics by id or by name.
+#[derive(Debug, Default)]
+pub(super) struct Answers<'a> {
+    by_id: HashMap<(Uuid, i32), &'a PartitionProduceResponse>,
+    by_name: HashMap<(&'a str, i32), &'a PartitionProduceResponse>,
+}
+
+impl<'a> Answers<'a> {
+    pub(super) fn of(response: &'a ProduceResponse) -> Self {
+        let mut answers = Self::default();
+        for topic in &response.responses {
+            for partition in &topic.partition_responses {
+                let index = partition.index;
+                match topic.topic_id.is_zero() {
+                    true => answers.by_name.insert((&topic.name, index), partition),
+                    false => answers.by_id.insert((topic.topic_id, index), partition),
+                };
+            }
+        }
+        answers
+    }
+
+    /// The answer for a partition, unless it is an error.
+    pub(super) fn accepted(
+        &self,
+        topic: &'a Topic,
+        index: PartitionIndex,
+    ) -> Result<&'a PartitionProduceResponse> {
+        let found = self.by_id.get(&(topic.id, index));
+        let Some(answer) = found.or_else(|| self.by_name.get(&(&*topic.name, index))) else {
+            return Err(Error::Malformed {
+                what: "answer to Produce".to_owned(),
+                reason: format!("{}-{index} is missing", topic.name),
+            });
+        };
+        let record_error = answer.record_errors.iter().find_map(|record| {
+            let text = record.batch_index_error_message.as_deref()?;
+            Some(format!(
+                "record {} of the batch: {text}",
+                record.batch_index
+            ))
+        });
+        let message = record_error.as_deref().or(answer.error_message.as_deref());
+        Error::check(answer.error_code, message, || {
+            format!("produce to {}-{index}", topic.name)
+        })?;
+        Ok(answer)
+    }
 }

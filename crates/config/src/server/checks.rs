@@ -11,8 +11,12 @@ use crate::properties::Properties;
 use crate::table;
 use crate::value::Kind;
 
-/// Keys with these prefixes belong to listeners, providers or plugins.
+/// The keys of MirrorMaker 2 stand after this. The mirror reads and checks them.
+pub const MIRROR_PREFIX: &str = "raudal.mirror.";
+
+/// Keys with these prefixes belong to listeners, providers, the mirror or plugins.
 const OF_PREFIXES: &[&str] = &[
+    MIRROR_PREFIX,
     "config.providers.",
     "listener.name.",
     "rlmm.config.",

@@ -40,6 +40,7 @@ use secrets::Secrets;
 
 pub(crate) use access::{KEYS as KEYS_OF_ACCESS, is_used as is_access_controlled};
 pub use addresses::Endpoint;
+pub use checks::MIRROR_PREFIX;
 pub use http::Http;
 #[cfg(test)]
 pub(crate) use implausible::why_implausible;

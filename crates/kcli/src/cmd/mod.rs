@@ -14,6 +14,8 @@ pub(crate) mod events;
 pub(crate) mod generate;
 pub(crate) mod group;
 pub(crate) mod help;
+pub(crate) mod migrate;
+pub(crate) mod mirror;
 pub(crate) mod partition;
 pub(crate) mod perf;
 pub(crate) mod produce;

@@ -34,6 +34,8 @@ mod topic_filter;
 mod topics;
 mod transactions;
 
+pub(crate) use server::become_server;
+
 use std::ffi::{OsStr, OsString};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;

@@ -43,7 +43,7 @@ pub(super) fn start(words: &[OsString]) -> Result {
 }
 
 /// Puts the server in the place of this process, so that signals and exit codes are its own.
-pub(super) fn become_server(words: &[OsString]) -> Result {
+pub(crate) fn become_server(words: &[OsString]) -> Result {
     let program = program()?;
     let error = Command::new(&program).args(words).exec();
     Err(Failure::failed(format!("{}: {error}", program.display())))

@@ -45,7 +45,7 @@ pub use header::{
 };
 pub use pieces::{PiecedBatch, PiecedBatches, joined, split_pieces};
 pub use record::{Record, RecordHeader, RecordIter};
-pub use rewrite::{RecompressError, recompress, with_log_append_time};
+pub use rewrite::{RecompressError, header_for_producer, recompress, with_log_append_time};
 pub use validate::{
     Invalid, RECORD_ERRORS_MAX, RecordError, Rules, TopicCompression, Validated,
     validate_for_append,

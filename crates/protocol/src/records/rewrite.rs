@@ -1,7 +1,8 @@
-//! The changes that a leader may make to a batch: append time, another codec, and corrections of wrong values.
+//! The changes that a leader may make to a batch: append time, another codec, and corrections of wrong values. And the
+//! one that a mirror makes: another producer.
 
 use bytes::{Bytes, BytesMut};
-use types::TimestampMs;
+use types::{LeaderEpoch, ProducerIdAndEpoch, TimestampMs};
 
 use super::batch::Batch;
 use super::builder::{self, BuildError};
@@ -29,6 +30,27 @@ pub fn with_log_append_time(batch: &Batch, now_ms: TimestampMs) -> Batch {
     header.set_timestamp_type(TimestampType::LogAppendTime);
     header.max_timestamp = now_ms;
     with_header(batch, header)
+}
+
+/// The header with which another producer sends the batch's records as they are, outside of any transaction. The
+/// batch's CRC must be right.
+#[must_use]
+pub fn header_for_producer(
+    batch: &Batch,
+    producer: ProducerIdAndEpoch,
+    base_sequence: i32,
+) -> BatchHeader {
+    let mut header = BatchHeader {
+        base_offset: 0,
+        partition_leader_epoch: LeaderEpoch(-1),
+        producer_id: producer.id,
+        producer_epoch: producer.epoch,
+        base_sequence,
+        ..batch.header
+    };
+    header.set_transactional(false);
+    crc::seal(&mut header, batch.payload_slice());
+    header
 }
 
 /// Changes the batch back to its records' own timestamps. Their maximum stays as the header has it. The batch's CRC

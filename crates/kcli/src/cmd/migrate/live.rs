@@ -1,0 +1,174 @@
+//! `kcli migrate run --from` and `reopen`.
+
+use client::{Client, Security, Settings};
+use mirror::migrate::{CutOver, Migration, Progress, Summary};
+use mirror::settings::{Choice, Patterns};
+
+use super::{Live, Run};
+use crate::cmd::mirror::to_terminal;
+use crate::context::Context;
+use crate::exit::Exit;
+use crate::failure::{Failure, Result};
+use crate::output::{Facts, Page, Report, fact};
+use crate::progress::Line;
+use crate::sources::Sources;
+
+/// Connects to both clusters.
+pub(super) async fn connect(live: &Live, context: &Context) -> Result<Migration> {
+    let patterns = |option: &str, given: &Option<String>, default: &str| {
+        let parsed = Patterns::parse(given.as_deref().unwrap_or(default));
+        parsed.map_err(|why| Failure::usage(format!("{option}: {why}")))
+    };
+    let topics = Choice {
+        included: patterns("--topics", &live.topics, ".*")?,
+        excluded: patterns("--exclude-topics", &live.exclude_topics, "")?,
+    };
+    let groups = Choice {
+        included: patterns("--groups", &live.groups, ".*")?,
+        excluded: Patterns::default(),
+    };
+    let source = kafka(live, context).await?;
+    let target = context.client().await?;
+    Ok(Migration::new(
+        source,
+        target,
+        (topics, groups),
+        !live.without_acls,
+    ))
+}
+
+/// The login for Raudal is never sent to Kafka.
+async fn kafka(live: &Live, context: &Context) -> Result<Client> {
+    let (mut settings, mut security) = (Settings::new(Vec::new()), Security::default());
+    settings.client = context.settings.client.clone();
+    settings.client.bootstrap.clear();
+    if let Some(path) = &live.from_config {
+        Sources::of_file(path)?.apply(&mut settings, &mut security)?;
+    }
+    if let Some(servers) = &live.from {
+        let set = settings.set("bootstrap.servers", servers);
+        set.map_err(|error| Failure::from(error).at(&"--from"))?;
+    }
+    if settings.client.bootstrap.is_empty() {
+        let failure =
+            Failure::usage("which Kafka?").hint("--from HOST:PORT names a cluster that runs");
+        return Err(failure.hint("--data server.properties names a node that is stopped"));
+    }
+    let connected = Client::connect_with(settings.client, &security).await;
+    connected.map_err(|error| Failure {
+        hints: vec!["TLS and the login for Kafka stand in the file of --from-config".to_owned()],
+        ..Failure::from(error).at(&"--from")
+    })
+}
+
+/// Copies, and ends the move if it is to.
+pub(super) async fn run(run: &Run, context: &Context) -> Result {
+    let prepared = async {
+        let migration = connect(&run.origin.live, context).await?;
+        let plan = migration.plan().await?;
+        Ok::<_, Failure>((migration, plan))
+    };
+    let prepared = context
+        .interrupt
+        .run_until_cancelled(Box::pin(prepared))
+        .await;
+    let (migration, plan) = prepared.ok_or_else(|| Failure::reported(Exit::Interrupted))??;
+    if !plan.obstacles.is_empty() {
+        return Err(Failure {
+            hints: plan.obstacles,
+            ..Failure::failed("nothing was done, because")
+        });
+    }
+    for remark in &plan.remarks {
+        context.remark(&format!("note: {remark}"));
+    }
+    let cut_over = run.cut_over.then_some(CutOver {
+        quiet_for: run.quiet_for,
+        closes_source: !run.leave_open,
+        compares: !run.no_compare,
+    });
+    let closes_source = run.cut_over && !run.leave_open;
+    if closes_source {
+        let count = plan.topics.len();
+        context
+            .confirm(&format!(
+                "close {count} topics of Kafka for records, once its clients have stopped"
+            ))
+            .await?;
+    }
+    let line = Line::new(context);
+    let progress = |progress| line.show(&words(&progress));
+    let told = (
+        to_terminal(String::new(), context),
+        &progress as &dyn Fn(Progress),
+    );
+    let outcome = migration.run(cut_over, told, &context.interrupt).await;
+    drop(line);
+    let reopen = closes_source.then(|| {
+        "if Kafka's topics are closed by now, `kcli migrate reopen` opens them".to_owned()
+    });
+    match outcome {
+        Ok(Some(summary)) => context.output.print(&report(&summary)),
+        Ok(None) if run.cut_over => {
+            let failure = Failure::new(
+                Exit::Interrupted,
+                "the cut-over is not complete; run it again",
+            );
+            Err(failure.hint_if(reopen))
+        }
+        Ok(None) => {
+            context.remark(
+                "stopped; the same command goes on from here, and with --cut-over it ends the move",
+            );
+            Ok(())
+        }
+        Err(error) => Err(Failure::from(error).hint_if(reopen)),
+    }
+}
+
+fn words(progress: &Progress) -> String {
+    match progress {
+        Progress::Copying { left_count: 0 } => "caught up".to_owned(),
+        Progress::Copying { left_count } => format!("copying; offsets left: {left_count}"),
+        Progress::Waiting(what) => format!("waiting for {what}"),
+        Progress::Comparing { done_count, count } => {
+            format!("{done_count} of {count} partitions compared")
+        }
+    }
+}
+
+fn report(summary: &Summary) -> Report {
+    let (json, shown) = Facts::default()
+        .with("topics", "topics", fact(summary.topic_count))
+        .with("partitions", "partitions", fact(summary.partition_count))
+        .with(
+            "records compared",
+            "recordsCompared",
+            fact(summary.compared_count),
+        )
+        .with("groups", "groups", fact(summary.group_count))
+        .with("rules of access", "acls", fact(summary.acl_count))
+        .with("quotas", "quotas", fact(summary.quota_count))
+        .shown_only("next", "start the clients with Raudal's address")
+        .into_parts();
+    Report::new(&json, Page::default().facts(shown))
+}
+
+/// Opens Kafka's topics again.
+pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
+    let migration = connect(live, context).await?;
+    if context.is_dry_run {
+        context.remark("nothing was opened (--dry-run)");
+        return Ok(());
+    }
+    context
+        .confirm("open Kafka's topics again; what was written to Raudal since is not copied back")
+        .await?;
+    let count = migration.reopen().await?;
+    let (json, shown) = Facts::default()
+        .with("topics opened", "opened", fact(count))
+        .into_parts();
+    context
+        .output
+        .print(&Report::new(&json, Page::default().facts(shown)))
+}

@@ -1,0 +1,122 @@
+//! `kcli mirror failover`.
+
+use clap::Args;
+use mirror::failover::{Moved, Order, fail_over};
+use mirror::settings::{Choice, Flow, Settings};
+
+use super::file::Flows;
+use crate::context::Context;
+use crate::exit::Exit;
+use crate::failure::{Failure, Result};
+use crate::output::{Rows, Tone, fact, note};
+use crate::when;
+
+/// Give groups the offsets at which they go on in the other cluster. Stop their members first.
+///
+/// While the cluster that they leave answers, they go on with exactly the next record. When it is down, they go on at
+/// their last checkpoint. With --from and --to against the flow, groups go back from the copies to the originals.
+#[derive(Debug, Args)]
+pub(crate) struct Failover {
+    #[command(flatten)]
+    flows: Flows,
+    /// The group; as often as needed
+    #[arg(
+        short,
+        long,
+        value_name = "GROUP",
+        required_unless_present = "all_groups"
+    )]
+    group: Vec<String>,
+    /// Every group that the flow chooses
+    #[arg(long, conflicts_with = "group")]
+    all_groups: bool,
+}
+
+/// Commits the offsets, and shows them.
+pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
+    let settings = arguments.flows.read(context)?;
+    let (flow, back) = direction(&arguments.flows, &settings)?;
+    let named = (!arguments.all_groups).then(|| Choice::of_names(&arguments.group));
+    let order = Order {
+        flow,
+        back,
+        groups: named.transpose().map_err(Failure::usage)?,
+        is_dry_run: context.is_dry_run,
+    };
+    let outcome = fail_over(&order).await?;
+    if let Some(error) = &outcome.source_error {
+        note(&format!("warning: {error}"));
+        note("warning: so the last checkpoints count, and what was read after them is read again");
+    }
+    let (mut moved, mut failures) = (Vec::new(), Vec::new());
+    let unknown = arguments
+        .group
+        .iter()
+        .filter(|name| !outcome.groups.contains_key(*name));
+    failures.extend(
+        unknown.map(|name| format!("group {name}: no offsets of it are known in a mirrored topic")),
+    );
+    for (name, result) in outcome.groups {
+        match result {
+            Ok(offsets) => moved.extend(offsets.into_iter().map(|it| (name.clone(), it))),
+            Err(error) => failures.push(format!("group {name}: {error}")),
+        }
+    }
+    context.output.print(&rows(context).report(&moved))?;
+    for failure in &failures {
+        note(&format!("error: {failure}"));
+    }
+    if !failures.is_empty() {
+        return Err(Failure::reported(Exit::Failed));
+    }
+    context.remark(&match (moved.is_empty(), context.is_dry_run) {
+        (true, _) => "no group has offsets in a mirrored topic".to_owned(),
+        (false, true) => "nothing was committed (--dry-run)".to_owned(),
+        (false, false) => format!(
+            "start the members in {}, with the topics above",
+            flow.target.alias
+        ),
+    });
+    Ok(())
+}
+
+/// The flow from the cluster that the groups leave, and the enabled one in the other direction.
+fn direction<'s>(flows: &Flows, settings: &'s Settings) -> Result<(&'s Flow, Option<&'s Flow>)> {
+    let back_of = |flow: &Flow| {
+        let mut enabled = settings.flows.iter().filter(|it| it.is_enabled);
+        enabled
+            .find(|it| it.source.alias == flow.target.alias && it.target.alias == flow.source.alias)
+    };
+    let is_named = flows.from.is_some() || flows.to.is_some();
+    let chosen = settings.flows.iter().filter(|flow| flows.has(flow));
+    let possible: Vec<&Flow> = chosen
+        .filter(|it| it.is_enabled || (is_named && back_of(it).is_some()))
+        .collect();
+    match possible[..] {
+        [flow] => Ok((flow, back_of(flow))),
+        [] => Err(Failure::usage("no flow is enabled between these clusters")),
+        _ => Err(Failure::usage("the file has several flows")
+            .hint("say which way the groups go: --from ALIAS --to ALIAS")),
+    }
+}
+
+fn rows(context: &Context) -> Rows<'_, (String, Moved)> {
+    Rows::new(|(group, _): &(String, Moved)| group.clone())
+        .text("GROUP", "group", |(group, _)| fact(group))
+        .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
+        .number("PARTITION", "partition", |(_, it)| {
+            fact(it.partition.partition)
+        })
+        .number("FROM", "from", |(_, it)| fact(it.from))
+        .number("TO", "to", |(_, it)| fact(it.to))
+        .text("BASIS", "basis", |(_, it)| match it.checkpoint_ms {
+            _ if it.is_kept => fact("kept").shown("it had read further here"),
+            Some(at_ms) => {
+                let age = when::age(at_ms, context.now_ms());
+                fact("checkpoint")
+                    .shown(format!("checkpoint, {age} old"))
+                    .toned(Tone::Warn)
+            }
+            None => fact("commit").shown("its last commit"),
+        })
+}

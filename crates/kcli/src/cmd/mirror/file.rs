@@ -1,0 +1,95 @@
+//! The file of a mirror, and the flows of it that a command is about.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use config::providers::System;
+use mirror::settings::{Flow, Settings};
+
+use crate::context::Context;
+use crate::failure::{Failure, Result};
+use crate::text_file;
+
+/// Far more than any configuration needs. A path may lead to a device that never ends.
+const FILE_BYTES_MAX: u64 = 1024 * 1024;
+
+/// A file, and some of its flows.
+#[derive(Debug, Args)]
+pub(crate) struct Flows {
+    /// A properties file of MirrorMaker 2, or a server.properties with raudal.mirror.* keys
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Only from the cluster with this alias
+    #[arg(long, value_name = "ALIAS")]
+    pub(super) from: Option<String>,
+    /// Only to the cluster with this alias
+    #[arg(long, value_name = "ALIAS")]
+    pub(super) to: Option<String>,
+}
+
+impl Flows {
+    /// All flows of the file, enabled or not.
+    pub(super) fn read(&self, context: &Context) -> Result<Settings> {
+        let settings = Settings::of_file(&self.file, &Machine);
+        let mut settings = settings.map_err(|wrong| Failure::usage(wrong.to_string()))?;
+        let mut aliases: Vec<&str> = settings.flows.iter().map(|it| &*it.source.alias).collect();
+        aliases.dedup();
+        let mut named = [&self.from, &self.to].into_iter().flatten();
+        if let Some(unknown) = named.find(|alias| !aliases.contains(&alias.as_str())) {
+            let failure = Failure::usage(format!("{}: no cluster {unknown}", self.file.display()));
+            return Err(failure.hint(format!("it has {}", aliases.join(", "))));
+        }
+        if let Some(timeout) = context.timeout_given {
+            let flows = settings.flows.iter_mut();
+            for site in flows.flat_map(|flow| [&mut flow.source, &mut flow.target]) {
+                site.config.api_timeout = timeout;
+                site.config.request_timeout = timeout.min(site.config.request_timeout);
+                site.config.connect_timeout = timeout.min(site.config.connect_timeout);
+            }
+        }
+        Ok(settings)
+    }
+
+    /// Whether the options ask for this flow.
+    pub(super) fn has(&self, flow: &Flow) -> bool {
+        let is =
+            |wanted: &Option<String>, alias: &str| wanted.as_deref().is_none_or(|it| it == alias);
+        is(&self.from, &flow.source.alias) && is(&self.to, &flow.target.alias)
+    }
+
+    /// The enabled flows that the options ask for; at least one.
+    pub(super) fn enabled<'s>(&self, settings: &'s Settings) -> Result<Vec<&'s Flow>> {
+        let enabled = || settings.flows.iter().filter(|flow| flow.is_enabled);
+        let chosen: Vec<&Flow> = enabled().filter(|flow| self.has(flow)).collect();
+        if chosen.is_empty() {
+            let names: Vec<String> = enabled().map(Flow::name).collect();
+            let failure = Failure::usage("no such flow is enabled");
+            return Err(failure.hint(format!("enabled: {}", names.join(", "))));
+        }
+        Ok(chosen)
+    }
+}
+
+/// This machine's environment and files, for the file and its placeholders.
+struct Machine;
+
+impl System for Machine {
+    fn variable(&self, name: &str) -> Option<String> {
+        std::env::var(name).ok()
+    }
+
+    fn file(&self, path: &Path) -> Result<Vec<u8>, String> {
+        let mut bytes = Vec::new();
+        let read = text_file::open(path)
+            .and_then(|it| it.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
+        match read.map_err(|error| error.to_string())? as u64 > FILE_BYTES_MAX {
+            true => Err(format!("it has more than {FILE_BYTES_MAX} bytes")),
+            false => Ok(bytes),
+        }
+    }
+
+    fn real_path(&self, path: &Path) -> Option<PathBuf> {
+        path.canonicalize().ok()
+    }
+}

@@ -1,0 +1,80 @@
+//! `kcli mirror status`.
+
+use mirror::status::{PartitionStatus, Runner, Status, status};
+use serde_json::json;
+
+use super::file::Flows;
+use crate::context::Context;
+use crate::exit::Exit;
+use crate::failure::{Failure, Result};
+use crate::output::{Facts, Page, Report, Rows, Tone, fact};
+use crate::when;
+
+/// Shows each flow. The exit code says whether all of them run, with every partition.
+pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
+    let settings = flows.read(context)?;
+    let (mut all, mut page, mut is_healthy) = (Vec::new(), Page::default(), true);
+    for flow in flows.enabled(&settings)? {
+        let status = status(flow).await?;
+        is_healthy &= status.runner.is_some()
+            && status.source_error.is_none()
+            && status.partitions.iter().all(|it| it.trouble.is_none());
+        let rows = rows();
+        let (json, shown) = facts(flow.name(), &status, context)
+            .json_only("partitions", fact(rows.objects(&status.partitions)))
+            .into_parts();
+        all.push(json);
+        page = page.facts(shown).table(rows.table(&status.partitions));
+    }
+    context.output.print(&Report::new(&json!(all), page))?;
+    match is_healthy {
+        true => Ok(()),
+        false => Err(Failure::reported(Exit::Unhealthy)),
+    }
+}
+
+fn facts(name: String, status: &Status, context: &Context) -> Facts {
+    let runner = match status.runner {
+        Some(Runner::Raudal) => fact("raudal").shown("Raudal").toned(Tone::Good),
+        Some(Runner::MirrorMaker) => fact("mirrormaker").shown("MirrorMaker 2").toned(Tone::Good),
+        None => fact(()).shown("no process").toned(Tone::Bad),
+    };
+    let source = match &status.source_error {
+        Some(error) => fact(error.to_string()).toned(Tone::Bad),
+        None => fact(()).shown("answers"),
+    };
+    let lag: Option<i64> = status.partitions.iter().map(|it| it.lag).sum();
+    let newest = status.checkpoints.values().max().map(|at_ms| {
+        let (count, age) = (
+            status.checkpoints.len(),
+            when::age(*at_ms, context.now_ms()),
+        );
+        format!("groups: {count}; the newest is {age} old")
+    });
+    let times = status
+        .checkpoints
+        .iter()
+        .map(|(group, at_ms)| json!({"group": group, "time": when::display(*at_ms)}));
+    let checkpoints =
+        fact(times.collect::<Vec<_>>()).shown(newest.unwrap_or_else(|| "none".to_owned()));
+    Facts::default()
+        .with("flow", "flow", fact(name))
+        .with("run by", "runBy", runner)
+        .with("source", "sourceError", source)
+        .with("lag", "lag", fact(lag))
+        .with("checkpoints", "checkpoints", checkpoints)
+}
+
+fn rows<'a>() -> Rows<'a, PartitionStatus> {
+    Rows::new(|it: &PartitionStatus| it.partition.to_string())
+        .text("TOPIC", "topic", |it| fact(&*it.partition.topic))
+        .number("PARTITION", "partition", |it| fact(it.partition.partition))
+        .text("COPY", "copy", |it| fact(&it.remote))
+        .number("COPIED TO", "copiedEnd", |it| fact(it.copied_end))
+        .number("END", "sourceEnd", |it| fact(it.source_end))
+        .number("LAG", "lag", |it| fact(it.lag))
+        .text("TROUBLE", "trouble", |it| match &it.trouble {
+            Some(why) => fact(why).toned(Tone::Bad),
+            None => fact(()),
+        })
+}

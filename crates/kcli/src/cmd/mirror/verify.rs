@@ -1,0 +1,111 @@
+//! `kcli mirror verify`.
+
+use clap::Args;
+use mirror::Pair;
+use mirror::verify::{Findings, Verified, verify};
+
+use super::file::Flows;
+use crate::context::Context;
+use crate::exit::Exit;
+use crate::failure::{Failure, Result};
+use crate::output::{Fact, Rows, Tone, fact};
+use crate::progress::Line;
+
+/// Compare the copies with their originals: key, value, headers and time of every record that is copied by now. Of a
+/// compacted topic, the newest record of each key.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Exit code 11 if a copy lacks a record. Records that only the copy has are counted: \
+                        MirrorMaker 2 writes some twice after a crash."
+)]
+pub(crate) struct Verify {
+    #[command(flatten)]
+    flows: Flows,
+    /// Only this topic; as often as needed
+    #[arg(short, long, value_name = "TOPIC", value_delimiter = ',')]
+    topic: Vec<String>,
+}
+
+/// Reads both clusters, and shows a row for each partition.
+pub(super) async fn run(arguments: &Verify, context: &Context) -> Result {
+    let settings = arguments.flows.read(context)?;
+    let is_wanted =
+        |name: &str| arguments.topic.is_empty() || arguments.topic.iter().any(|it| it == name);
+    let (mut all, line) = (Vec::new(), Line::new(context));
+    for flow in arguments.flows.enabled(&settings)? {
+        let name = flow.name();
+        let progress =
+            |done, count| line.show(&format!("{name}: {done} of {count} partitions compared"));
+        let verified = verify(&Pair::connect(flow).await?, is_wanted, progress).await?;
+        all.extend(verified.into_iter().map(|it| (name.clone(), it)));
+    }
+    drop(line);
+    let is_seen = |name: &&String| {
+        all.iter()
+            .any(|(_, it)| *it.partition.topic == ***name || it.remote == **name)
+    };
+    if let Some(unknown) = arguments.topic.iter().find(|name| !is_seen(name)) {
+        return Err(Failure::failed(format!("no flow copies a topic {unknown}")));
+    }
+    context.output.print(&rows().report(&all))?;
+    let findings = || all.iter().map(|(_, it)| it.findings.as_ref());
+    if findings().flatten().any(|it| it.missing.is_some()) {
+        return Err(Failure::reported(Exit::Broken));
+    }
+    match findings().all(|it| it.is_ok_and(|it| !is_uncopied(it))) {
+        true => Ok(()),
+        false => Err(Failure::reported(Exit::Unhealthy)),
+    }
+}
+
+fn is_uncopied(findings: &Findings) -> bool {
+    findings.same_count == 0 && findings.lag > 0
+}
+
+fn rows<'a>() -> Rows<'a, (String, Verified)> {
+    fn found((_, verified): &(String, Verified)) -> Option<&Findings> {
+        verified.findings.as_ref().ok()
+    }
+    Rows::new(|(_, it): &(String, Verified)| it.partition.to_string())
+        .text("FLOW", "flow", |(flow, _)| fact(flow))
+        .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
+        .number("PARTITION", "partition", |(_, it)| {
+            fact(it.partition.partition)
+        })
+        .text("COMPARED", "compared", |row| {
+            fact(found(row).map(|it| if it.is_by_key { "keys" } else { "records" }))
+        })
+        .number("SAME", "same", |row| {
+            fact(found(row).map(|it| it.same_count))
+        })
+        .number("EXTRA", "extra", |row| {
+            fact(found(row).map(|it| it.extra_count))
+        })
+        .number("LAG", "lag", |row| fact(found(row).map(|it| it.lag)))
+        .text("RESULT", "result", |(_, it)| result(it))
+        .json_only("missingOffset", |row| {
+            fact(found(row).and_then(|it| it.missing))
+        })
+        .json_only("error", |(_, it)| {
+            fact(it.findings.as_ref().err().map(ToString::to_string))
+        })
+}
+
+fn result(verified: &Verified) -> Fact {
+    match &verified.findings {
+        Err(error) => fact("unknown").shown(error.to_string()).toned(Tone::Warn),
+        Ok(Findings {
+            missing: Some(offset),
+            ..
+        }) => fact("missing")
+            .shown(format!("lacks offset {offset}"))
+            .toned(Tone::Bad),
+        Ok(findings) if is_uncopied(findings) => {
+            fact("uncopied").shown("not copied yet").toned(Tone::Warn)
+        }
+        Ok(findings) if findings.extra_count > 0 => {
+            fact("more").shown("has all, and more").toned(Tone::Warn)
+        }
+        Ok(_) => fact("same").toned(Tone::Good),
+    }
+}

@@ -1,0 +1,54 @@
+//! A line on standard error that says what long work is doing.
+
+use std::cell::RefCell;
+use std::io::IsTerminal as _;
+use std::time::Duration;
+
+use indicatif::ProgressBar;
+use tokio::time::Instant;
+
+use crate::context::Context;
+use crate::output::note;
+
+/// Without a terminal, a line that differs from the last one in its numbers is printed this often.
+const PRINT_EVERY: Duration = Duration::from_secs(5);
+
+/// On a terminal one line that changes, and is gone at the end. Elsewhere a line for each change.
+#[derive(Debug)]
+pub(crate) struct Line {
+    spinner: Option<ProgressBar>,
+    is_quiet: bool,
+    printed: RefCell<(Instant, String)>,
+}
+
+impl Line {
+    pub(crate) fn new(context: &Context) -> Self {
+        let is_shown = !context.is_quiet && std::io::stderr().is_terminal();
+        Self {
+            spinner: is_shown.then(ProgressBar::new_spinner),
+            is_quiet: context.is_quiet,
+            printed: RefCell::new((Instant::now(), String::new())),
+        }
+    }
+
+    pub(crate) fn show(&self, text: &str) {
+        if let Some(spinner) = &self.spinner {
+            return spinner.set_message(text.to_owned());
+        }
+        let mut printed = self.printed.borrow_mut();
+        let words = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "");
+        let is_due = printed.0.elapsed() >= PRINT_EVERY || words(text) != words(&printed.1);
+        if is_due && printed.1 != text && !self.is_quiet {
+            note(text);
+            *printed = (Instant::now(), text.to_owned());
+        }
+    }
+}
+
+impl Drop for Line {
+    fn drop(&mut self) {
+        if let Some(spinner) = &self.spinner {
+            spinner.finish_and_clear();
+        }
+    }
+}

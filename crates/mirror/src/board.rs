@@ -1,0 +1,224 @@
+//! What the tasks of a running flow share: how far each partition is, and what people were told.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use types::{Offset, TopicPartition};
+
+use crate::Result;
+use crate::anchors::{Anchor, Anchors, Run};
+use crate::formats::{OffsetSync, Position};
+
+/// Elections take less than this. A partition that stands still for longer is reported.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// A trouble that lasts is told again after this time, if its words have changed.
+const TELL_EVERY: Duration = Duration::from_mins(1);
+
+/// A line for the person who runs a mirror.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Note {
+    /// Something was done.
+    News(String),
+    /// Something is not copied, for now or for good.
+    Warning(String),
+}
+
+/// Takes the notes of a flow. It must not block.
+pub type Listener = Arc<dyn Fn(Note) + Send + Sync>;
+
+/// The state of one flow. The locks are held for map operations only.
+pub(crate) struct Board {
+    listener: Listener,
+    tracks: Mutex<BTreeMap<TopicPartition, Track>>,
+    /// The last warning about each subject whose trouble lasts.
+    told: Mutex<HashMap<String, (Instant, String)>>,
+}
+
+/// A partition of the source.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Track {
+    /// `None` before the first start.
+    pub(crate) position: Option<Position>,
+    pub(crate) anchors: Anchors,
+    /// Whether this process has compared the logs, so that the position is about the topics that exist.
+    pub(crate) is_resumed: bool,
+    /// Whether the journal lacks the position.
+    is_changed: bool,
+    /// The first record that was copied since the journal was written, and the last one.
+    unsynced: Option<(Anchor, Anchor)>,
+    /// Whether the first of them follows a start: its sync replaces those that it contradicts.
+    is_first_run: bool,
+    /// Since when the partition is not copied, and why.
+    trouble: Option<(Instant, String)>,
+}
+
+/// What the journal has to write.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    pub(crate) positions: Vec<(TopicPartition, Position)>,
+    pub(crate) syncs: Vec<OffsetSync>,
+}
+
+impl Track {
+    pub(crate) fn on_resumed(&mut self, position: Position) {
+        let trouble = self.position.take().and_then(|it| it.trouble);
+        self.position = Some(Position {
+            trouble,
+            ..position
+        });
+        (self.is_resumed, self.is_changed, self.is_first_run) = (true, true, true);
+    }
+
+    pub(crate) fn on_copied(&mut self, run: Run) {
+        self.anchors.push(run);
+        let end = run.end();
+        let last = Anchor::new(end.upstream - 1, end.downstream - 1);
+        self.unsynced = Some((self.unsynced.map_or(run.start, |it| it.0), last));
+    }
+
+    /// The partition is copied up to here, and nothing stands in the way.
+    pub(crate) fn on_progress(&mut self, anchor: Anchor, leader_epoch: i32) {
+        self.trouble = None;
+        if let Some(position) = &mut self.position {
+            let had_trouble = position.trouble.take().is_some();
+            self.is_changed |= had_trouble || position.anchor() != Some(anchor);
+            position.move_to(anchor, leader_epoch);
+        }
+    }
+
+    pub(crate) fn on_failure(&mut self, why: String) {
+        let since = self.trouble.take().map_or_else(Instant::now, |it| it.0);
+        self.trouble = Some((since, why));
+    }
+
+    fn lasting_trouble(&self) -> Option<&String> {
+        let trouble = self.trouble.as_ref();
+        let lasting = trouble.filter(|(since, _)| since.elapsed() >= PATIENCE);
+        lasting.map(|(_, why)| why)
+    }
+}
+
+impl Board {
+    pub(crate) fn new(listener: Listener) -> Self {
+        Self {
+            listener,
+            tracks: Mutex::default(),
+            told: Mutex::default(),
+        }
+    }
+
+    /// Looks at a partition's track, or changes it. It is made if there is none.
+    pub(crate) fn track<T>(
+        &self,
+        partition: &TopicPartition,
+        with: impl FnOnce(&mut Track) -> T,
+    ) -> T {
+        with(self.tracks.lock().entry(partition.clone()).or_default())
+    }
+
+    /// Looks at the track of a partition that is being copied.
+    pub(crate) fn resumed<T>(
+        &self,
+        partition: &TopicPartition,
+        look: impl FnOnce(&Position, &Anchors) -> T,
+    ) -> Option<T> {
+        let tracks = self.tracks.lock();
+        let track = tracks.get(partition).filter(|track| track.is_resumed)?;
+        Some(look(track.position.as_ref()?, &track.anchors))
+    }
+
+    /// The offset of the source from which on a partition is not copied yet.
+    pub(crate) fn copied_end(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.resumed(partition, |position, _anchors| position.copied_end())
+    }
+
+    /// The partition is no longer copied. Its position stays, in case its topic comes back.
+    pub(crate) fn on_dropped(&self, partition: &TopicPartition) {
+        self.track(partition, |it| (it.is_resumed, it.trouble) = (false, None));
+    }
+
+    /// What has changed since the last call.
+    pub(crate) fn take_changes(&self) -> Changes {
+        let mut changes = Changes::default();
+        for (partition, track) in self.tracks.lock().iter_mut() {
+            if let Some(why) = track.lasting_trouble().cloned() {
+                let nowhere = || Position {
+                    offset: -1,
+                    ..Position::default()
+                };
+                let position = track.position.get_or_insert_with(nowhere);
+                track.is_changed |= position.trouble.is_none();
+                position.trouble = Some(why);
+            }
+            if std::mem::take(&mut track.is_changed) {
+                let position = track.position.clone();
+                let position = position.map(|it| (partition.clone(), it));
+                changes.positions.extend(position);
+            }
+            if let Some((first, last)) = track.unsynced.take() {
+                let is_first_needed = std::mem::take(&mut track.is_first_run) && first != last;
+                let records = is_first_needed.then_some(first).into_iter().chain([last]);
+                changes.syncs.extend(records.map(|record| OffsetSync {
+                    partition: partition.clone(),
+                    record,
+                }));
+            }
+        }
+        changes
+    }
+
+    /// Has the journal write these positions again.
+    pub(crate) fn on_unwritten<'p>(&self, partitions: impl Iterator<Item = &'p TopicPartition>) {
+        partitions.for_each(|partition| self.track(partition, |it| it.is_changed = true));
+    }
+
+    /// One line about all partitions that stand still, or that they are copied again.
+    pub(crate) fn tell_of_partitions(&self) {
+        let trouble = {
+            let tracks = self.tracks.lock();
+            let stuck = tracks.iter();
+            let mut stuck = stuck.filter_map(|(key, it)| Some((key, it.lasting_trouble()?)));
+            stuck.next().map(|(first, why)| match stuck.count() {
+                0 => format!("{first} stands still: {why}"),
+                more => format!("{first} and {more} more partitions stand still: {why}"),
+            })
+        };
+        self.tell_of("copying", trouble);
+    }
+
+    /// Tells that work which is repeated has failed, and when it succeeds again.
+    pub(crate) fn on_outcome<T>(&self, subject: &str, outcome: Result<T>) -> Option<T> {
+        self.tell_of(subject, outcome.as_ref().err().map(ToString::to_string));
+        outcome.ok()
+    }
+
+    fn tell_of(&self, subject: &str, trouble: Option<String>) {
+        let note = {
+            let mut told = self.told.lock();
+            match (told.get(subject), trouble) {
+                (None, None) => return,
+                (Some((at, old)), Some(new)) if *old == new || at.elapsed() < TELL_EVERY => return,
+                (_, Some(new)) => {
+                    told.insert(subject.to_owned(), (Instant::now(), new.clone()));
+                    Note::Warning(format!("{subject}: {new}"))
+                }
+                (Some(_), None) => {
+                    told.remove(subject);
+                    Note::News(format!("{subject}: works again"))
+                }
+            }
+        };
+        (self.listener)(note);
+    }
+
+    pub(crate) fn tell(&self, news: String) {
+        (self.listener)(Note::News(news));
+    }
+
+    pub(crate) fn warn(&self, warning: String) {
+        (self.listener)(Note::Warning(warning));
+    }
+}

@@ -1,0 +1,60 @@
+//! Finds the records of the source in the target, in their order.
+//!
+//! This is how a mirror learns what is copied, whichever program has copied it, and however that ended. A record counts
+//! as copied only if the target has one that says the same, after the copy of the record before it. Other records of the
+//! target are passed over: those of other producers, and those that MirrorMaker 2 wrote twice.
+
+use types::Offset;
+
+use crate::Result;
+use crate::anchors::Anchor;
+use crate::records::{Batches, Records};
+
+/// The result of reading the target to its end.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Comparison {
+    /// The place after the last record that both have.
+    pub(crate) reached: Option<Anchor>,
+    /// Records that both have.
+    pub(crate) same_count: u64,
+    /// Records of the target before the first one that both have.
+    pub(crate) earlier_count: u64,
+    /// Other records of the target.
+    pub(crate) other_count: u64,
+    /// The first record of the source that was not found.
+    pub(crate) missing: Option<Offset>,
+}
+
+/// What to do with the target when the source has no further record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rest {
+    /// Its records are counted.
+    Read,
+    /// The comparison ends.
+    Ignored,
+}
+
+/// Compares two stretches. `source` is left after the record that is missing.
+pub(crate) async fn compare(
+    source: &mut Records<impl Batches>,
+    target: &mut Records<impl Batches>,
+    rest: Rest,
+) -> Result<Comparison> {
+    let mut result = Comparison::default();
+    let mut wanted = source.next().await?;
+    while (wanted.is_some() || rest == Rest::Read)
+        && let Some(copy) = target.next().await?
+    {
+        match wanted.as_ref().filter(|original| copy.is_copy_of(original)) {
+            Some(original) => {
+                result.reached = Some(Anchor::new(original.offset + 1, copy.offset + 1));
+                result.same_count += 1;
+                wanted = source.next().await?;
+            }
+            None if result.reached.is_none() => result.earlier_count += 1,
+            None => result.other_count += 1,
+        }
+    }
+    result.missing = wanted.map(|original| original.offset);
+    Ok(result)
+}

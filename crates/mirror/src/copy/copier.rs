@@ -1,0 +1,448 @@
+//! The task that copies all partitions of a flow: one fetch at a time from each leader of the source, several requests
+//! at a time to each leader of the target.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::ConsumerConfig;
+use client::consumer::{FetchOutcome, FetchedBatch, Slice, SliceRequest};
+use client::producer::Appender;
+use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use tokio::sync::{Semaphore, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use types::{ErrorCode, Offset, TopicPartition};
+
+use super::delivery::{Delivery, deliver};
+use super::start::{Doubts, Start, Started};
+use crate::board::Board;
+use crate::topics::{Route, Routes};
+use crate::{Error, Pair, Result, Side};
+
+/// No fetch is sent while this much is unacknowledged.
+const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
+const FETCH_BYTES_MAX: i32 = 8 * 1024 * 1024;
+const PARTITION_BYTES_MAX: i32 = 1024 * 1024;
+const REQUEST_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Requests in flight to one broker.
+const IN_FLIGHT_MAX: usize = 16;
+/// Partitions that are compared at the same time.
+const STARTS_MAX: usize = 16;
+const FETCH_WAIT: Duration = Duration::from_millis(500);
+/// The wait of a fetch that leaves out a partition which will soon have room again.
+const SHORT_FETCH_WAIT: Duration = Duration::from_millis(5);
+/// The pause after a partition's first failure. It doubles up to [`PAUSE_MAX`].
+const PAUSE: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_secs(2);
+/// Two minutes of refused sequences. Batches that wait for a slow follower are committed or lost long before.
+const REFUSALS_MAX: u32 = 64;
+/// How long batches are read back after records were skipped: twice the time after which a late request has failed.
+const READ_BACK_FOR: Duration = Duration::from_mins(1);
+/// How long a stop waits for acknowledgements.
+const STOP_WITHIN: Duration = Duration::from_secs(5);
+
+/// The number of a lane. Answers for a lane that has ended find none.
+type Ticket = u64;
+
+/// Copies the partitions of the routes.
+pub(crate) struct Copier {
+    pair: Pair,
+    /// The source and the target over connections of their own, on which requests wait.
+    reading: Side,
+    writing: Side,
+    board: Arc<Board>,
+    slots: HashMap<TopicPartition, Slot>,
+    lanes: HashMap<Ticket, Running>,
+    readers: HashMap<i32, Reader>,
+    writers: HashMap<i32, Writer>,
+    starts: JoinSet<(TopicPartition, Ticket, Result<Started>)>,
+    start_permits: Arc<Semaphore>,
+    requests: FuturesUnordered<BoxFuture<'static, Answer>>,
+    last_ticket: Ticket,
+    held_bytes: usize,
+    begun: Instant,
+}
+
+/// A partition that is to be copied.
+struct Slot {
+    route: Route,
+    ticket: Ticket,
+    /// Since the last progress.
+    failure_count: u32,
+    refusal_count: u32,
+}
+
+struct Running {
+    partition: TopicPartition,
+    started: Started,
+    is_compacted: bool,
+    since: Instant,
+}
+
+/// A leader of the source.
+#[derive(Default)]
+struct Reader {
+    tickets: BTreeSet<Ticket>,
+    is_busy: bool,
+    /// Moves the first partition of each fetch: only that one gets a batch above its limit.
+    turn: usize,
+}
+
+/// A leader of the target.
+struct Writer {
+    appender: Appender,
+    /// The lanes with batches to send.
+    waiting: BTreeSet<Ticket>,
+    in_flight_count: usize,
+}
+
+enum Answer {
+    Fetched(i32, Vec<Ticket>, client::Result<FetchOutcome>),
+    /// The lane, the sequence and the base offset of each batch.
+    Written(i32, Vec<(Ticket, i32, Result<Offset>)>),
+}
+
+impl Copier {
+    pub(crate) async fn connect(pair: &Pair, board: &Arc<Board>) -> Result<Self> {
+        Ok(Self {
+            pair: pair.clone(),
+            reading: pair.source.again().await?,
+            writing: pair.target.again().await?,
+            board: Arc::clone(board),
+            slots: HashMap::new(),
+            lanes: HashMap::new(),
+            readers: HashMap::new(),
+            writers: HashMap::new(),
+            starts: JoinSet::new(),
+            start_permits: Arc::new(Semaphore::new(STARTS_MAX)),
+            requests: FuturesUnordered::new(),
+            last_ticket: 0,
+            held_bytes: 0,
+            begun: Instant::now(),
+        })
+    }
+
+    /// Copies until `stop`. Then the board has every batch that is acknowledged within five seconds.
+    pub(crate) async fn run(
+        mut self,
+        mut routes: watch::Receiver<Routes>,
+        stop: CancellationToken,
+    ) {
+        loop {
+            tokio::select! {
+                () = stop.cancelled() => break,
+                Ok(()) = routes.changed() => self.on_routes(&routes.borrow_and_update()),
+                Some(answer) = self.requests.next() => self.on_answer(answer),
+                Some(Ok((partition, ticket, started))) = self.starts.join_next() => {
+                    self.on_started(partition, ticket, started);
+                }
+            }
+            self.send();
+            self.fetch();
+        }
+        let answered = async {
+            while self
+                .writers
+                .values()
+                .any(|writer| writer.in_flight_count > 0)
+                && let Some(answer) = self.requests.next().await
+            {
+                self.on_answer(answer);
+            }
+        };
+        // What is written later is found by the next start.
+        drop(timeout(STOP_WITHIN, answered).await);
+    }
+
+    fn on_routes(&mut self, routes: &Routes) {
+        let is_outdated = |partition: &TopicPartition, slot: &mut Slot| {
+            routes.get(&partition.topic) != Some(&slot.route)
+        };
+        let outdated: Vec<_> = self.slots.extract_if(is_outdated).collect();
+        for (partition, slot) in outdated {
+            self.end_lane(slot.ticket);
+            self.board.on_dropped(&partition);
+        }
+        for (topic, route) in routes {
+            for index in 0..route.partition_count {
+                let partition = TopicPartition::new(Arc::clone(topic), index);
+                if !self.slots.contains_key(&partition) {
+                    let slot = Slot {
+                        route: route.clone(),
+                        ticket: 0,
+                        failure_count: 0,
+                        refusal_count: 0,
+                    };
+                    self.slots.insert(partition.clone(), slot);
+                    self.start(partition, Duration::ZERO, Doubts::default());
+                }
+            }
+        }
+    }
+
+    fn start(&mut self, partition: TopicPartition, pause: Duration, doubts: Doubts) {
+        let Some(slot) = self.slots.get_mut(&partition) else {
+            return;
+        };
+        self.last_ticket += 1;
+        slot.ticket = self.last_ticket;
+        let start = Start {
+            pair: self.pair.clone(),
+            writing: self.writing.clone(),
+            board: Arc::clone(&self.board),
+            partition: partition.clone(),
+            route: slot.route.clone(),
+            doubts,
+        };
+        let (ticket, permits, reading) = (
+            slot.ticket,
+            Arc::clone(&self.start_permits),
+            self.reading.clone(),
+        );
+        self.starts.spawn(async move {
+            sleep(pause).await;
+            let _permit = permits.acquire().await;
+            (partition, ticket, Box::pin(start.run(&reading)).await)
+        });
+    }
+
+    fn on_started(&mut self, partition: TopicPartition, ticket: Ticket, started: Result<Started>) {
+        let Some(slot) = self.slots.get(&partition).filter(|it| it.ticket == ticket) else {
+            return;
+        };
+        let started = match started {
+            Ok(started) => started,
+            Err(error) => return self.on_failure(partition, &error),
+        };
+        let position = started.position.clone();
+        self.board.track(&partition, |it| it.on_resumed(position));
+        let reader = self.readers.entry(started.source.partition.leader);
+        reader.or_default().tickets.insert(ticket);
+        let writer = self.writers.entry(started.target.partition.leader);
+        let writer = writer.or_insert_with(|| Writer {
+            appender: started.appender.clone(),
+            waiting: BTreeSet::new(),
+            in_flight_count: 0,
+        });
+        writer.appender = started.appender.clone();
+        let running = Running {
+            partition,
+            started,
+            is_compacted: slot.route.is_compacted,
+            since: Instant::now(),
+        };
+        self.lanes.insert(ticket, running);
+    }
+
+    /// Ends the partition's lane, and starts another one after a pause.
+    fn on_failure(&mut self, partition: TopicPartition, error: &Error) {
+        let Some(slot) = self.slots.get_mut(&partition) else {
+            return;
+        };
+        let pause = PAUSE_MAX.min(PAUSE * (1 << slot.failure_count.min(8)));
+        slot.failure_count += 1;
+        let code = error.code();
+        slot.refusal_count += u32::from(code == Some(ErrorCode::OutOfOrderSequenceNumber));
+        let doubts = Doubts {
+            is_out_of_range: code == Some(ErrorCode::OffsetOutOfRange),
+            is_sequence_lost: slot.refusal_count > REFUSALS_MAX,
+        };
+        let ticket = slot.ticket;
+        self.end_lane(ticket);
+        self.board
+            .track(&partition, |it| it.on_failure(error.to_string()));
+        self.start(partition, pause, doubts);
+    }
+
+    fn end_lane(&mut self, ticket: Ticket) {
+        if let Some(Running { started, .. }) = self.lanes.remove(&ticket) {
+            self.held_bytes -= started.lane.held_bytes();
+            if let Some(reader) = self.readers.get_mut(&started.source.partition.leader) {
+                reader.tickets.remove(&ticket);
+            }
+        }
+    }
+
+    /// Sends a fetch to each leader that has none.
+    fn fetch(&mut self) {
+        if self.held_bytes >= HELD_BYTES_MAX {
+            return;
+        }
+        for (&node_id, reader) in self.readers.iter_mut().filter(|(_, it)| !it.is_busy) {
+            let wanted = reader.tickets.iter().filter_map(|ticket| {
+                let Running {
+                    partition, started, ..
+                } = self.lanes.get(ticket)?;
+                let request = SliceRequest {
+                    offset: started.lane.fetch_offset()?,
+                    topic: Arc::clone(&started.source.topic),
+                    partition: partition.partition,
+                    bytes_max: PARTITION_BYTES_MAX,
+                };
+                Some((*ticket, request))
+            });
+            let (tickets, mut asked): (Vec<_>, Vec<_>) = wanted.unzip();
+            if asked.is_empty() {
+                continue;
+            }
+            reader.turn = (reader.turn + 1) % asked.len();
+            asked.rotate_left(reader.turn);
+            reader.is_busy = true;
+            let is_whole = tickets.len() == reader.tickets.len();
+            let config = ConsumerConfig {
+                isolation_level: self.pair.rules.isolation_level,
+                fetch_wait_max: if is_whole {
+                    FETCH_WAIT
+                } else {
+                    SHORT_FETCH_WAIT
+                },
+                fetch_bytes_max: FETCH_BYTES_MAX,
+                ..ConsumerConfig::default()
+            };
+            let client = self.reading.client().clone();
+            self.requests.push(Box::pin(async move {
+                let outcome = client.fetch_slices(node_id, &asked, &config).await;
+                if let Some(outcome) = outcome.as_ref().ok().filter(|it| !it.pause.is_zero()) {
+                    sleep(outcome.pause).await;
+                }
+                Answer::Fetched(node_id, tickets, outcome)
+            }));
+        }
+    }
+
+    /// Sends the next batch of each lane, as long as leaders take further requests.
+    fn send(&mut self) {
+        let now = self.begun.elapsed();
+        for (&node_id, writer) in &mut self.writers {
+            while writer.in_flight_count < IN_FLIGHT_MAX {
+                let (mut deliveries, mut bytes) = (Vec::new(), 0);
+                writer.waiting.retain(|&ticket| {
+                    let Some(running) = self.lanes.get_mut(&ticket) else {
+                        return false;
+                    };
+                    if bytes < REQUEST_BYTES_MAX
+                        && let Some(parcel) = running.started.lane.send(now)
+                    {
+                        bytes += parcel.header.size_in_bytes();
+                        deliveries.push(Delivery {
+                            ticket,
+                            parcel,
+                            target: running.started.target.clone(),
+                            is_read_back: running.reads_back(),
+                        });
+                    }
+                    running.started.lane.has_waiting()
+                });
+                if deliveries.is_empty() {
+                    break;
+                }
+                writer.in_flight_count += 1;
+                let written = deliver(&self.pair.target, &writer.appender, deliveries);
+                let answer = async move { Answer::Written(node_id, written.await) };
+                self.requests.push(Box::pin(answer));
+            }
+        }
+    }
+
+    fn on_answer(&mut self, answer: Answer) {
+        match answer {
+            Answer::Fetched(node_id, tickets, outcome) => {
+                self.readers.entry(node_id).or_default().is_busy = false;
+                self.on_fetched(&tickets, outcome);
+            }
+            Answer::Written(node_id, results) => {
+                if let Some(writer) = self.writers.get_mut(&node_id) {
+                    writer.in_flight_count -= 1;
+                }
+                for (ticket, sequence, written) in results {
+                    self.step(ticket, Step::Written(sequence, written));
+                }
+            }
+        }
+    }
+
+    /// `tickets` ascend.
+    fn on_fetched(&mut self, tickets: &[Ticket], outcome: client::Result<FetchOutcome>) {
+        let source = self.pair.source.clone();
+        match outcome.map_err(source.blame()) {
+            Ok(outcome) => {
+                for (partition, slice) in outcome.slices {
+                    let ticket = self.slots.get(&partition).map(|slot| slot.ticket);
+                    if let Some(ticket) = ticket.filter(|it| tickets.binary_search(it).is_ok()) {
+                        self.step(ticket, Step::Fetched(slice.map_err(source.blame())));
+                    }
+                }
+            }
+            Err(error) => {
+                for ticket in tickets {
+                    self.step(*ticket, Step::Fetched(Err(error.clone())));
+                }
+            }
+        }
+    }
+
+    /// Gives a lane an answer, and the board what came of it.
+    fn step(&mut self, ticket: Ticket, step: Step) {
+        let Some(Running {
+            partition, started, ..
+        }) = self.lanes.get_mut(&ticket)
+        else {
+            return;
+        };
+        let (lane, now) = (&mut started.lane, self.begun.elapsed());
+        self.held_bytes -= lane.held_bytes();
+        // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
+        let has_progress = match step {
+            Step::Fetched(slice) => slice.and_then(|Slice { span, batches }| {
+                let batches: Vec<_> = batches.into_iter().map(FetchedBatch::into_batch).collect();
+                lane.on_fetched(&batches, span.map_or(0, |span| span.end))?;
+                Ok(lane.held_bytes() == 0)
+            }),
+            Step::Written(sequence, written) => written.and_then(|base_offset| {
+                self.board.track(partition, |track| {
+                    lane.on_written((sequence, base_offset), now, |run| track.on_copied(run))?;
+                    Ok(true)
+                })
+            }),
+        };
+        self.held_bytes += lane.held_bytes();
+        if lane.has_waiting()
+            && let Some(writer) = self.writers.get_mut(&started.target.partition.leader)
+        {
+            writer.waiting.insert(ticket);
+        }
+        match has_progress {
+            Ok(false) => {}
+            Ok(true) => {
+                let (anchor, leader_epoch) = (lane.position(), lane.leader_epoch());
+                self.board
+                    .track(partition, |it| it.on_progress(anchor, leader_epoch));
+                if let Some(slot) = self.slots.get_mut(partition) {
+                    (slot.failure_count, slot.refusal_count) = (0, 0);
+                }
+            }
+            Err(error) => {
+                let partition = partition.clone();
+                self.on_failure(partition, &error);
+            }
+        }
+    }
+}
+
+/// An answer for one lane.
+enum Step {
+    Fetched(Result<Slice>),
+    /// The sequence of a batch, and its base offset.
+    Written(i32, Result<Offset>),
+}
+
+impl Running {
+    /// Whether another mirror, or an earlier lane, may have seen other records at the same offsets.
+    fn reads_back(&self) -> bool {
+        self.is_compacted || (self.started.has_skipped && self.since.elapsed() < READ_BACK_FOR)
+    }
+}

@@ -1,0 +1,80 @@
+//! One request to a leader of the target, and the proof that it has written what was sent.
+//!
+//! A broker answers a duplicate like a new batch, and knows it by its sequences alone. That is right while all mirrors
+//! see the same records in the source. After compaction or retention a late batch of another one may have the same
+//! sequences and other records. There a batch counts only when it was read back.
+
+use std::sync::Arc;
+
+use client::producer::{Appender, SealedBatch};
+use futures_util::{StreamExt as _, stream};
+use types::{Offset, TopicPartition};
+
+use super::pack::Parcel;
+use super::start::End;
+use crate::records::Batches as _;
+use crate::stretch::Stretch;
+use crate::{Error, Result, Side};
+
+/// Batches of one request that are read back at the same time.
+const READS_MAX: usize = 8;
+
+/// A batch of a lane.
+pub(super) struct Delivery {
+    pub(super) ticket: u64,
+    pub(super) parcel: Parcel,
+    pub(super) target: End,
+    pub(super) is_read_back: bool,
+}
+
+/// Sends the batches at once. The future has the lane, the sequence and the base offset of each.
+pub(super) fn deliver(
+    side: &Side,
+    appender: &Appender,
+    deliveries: Vec<Delivery>,
+) -> impl Future<Output = Vec<(u64, i32, Result<Offset>)>> + Send + use<> {
+    let batches = deliveries.iter().map(|delivery| SealedBatch {
+        topic: Arc::clone(&delivery.target.topic),
+        partition: delivery.target.partition.index,
+        records: delivery.parcel.records(),
+    });
+    let (appended, side) = (appender.append(batches.collect()), side.clone());
+    async move {
+        let answered = deliveries.into_iter().zip(appended.await);
+        let proven = stream::iter(answered).map(|(delivery, written)| {
+            let side = side.clone();
+            async move {
+                let written = match written {
+                    Ok(at) if delivery.is_read_back => {
+                        Box::pin(delivery.read_back(&side, at)).await
+                    }
+                    other => other.map_err(side.blame()),
+                };
+                (
+                    delivery.ticket,
+                    delivery.parcel.header.base_sequence,
+                    written,
+                )
+            }
+        });
+        proven.buffered(READS_MAX).collect().await
+    }
+}
+
+impl Delivery {
+    async fn read_back(&self, side: &Side, at: Offset) -> Result<Offset> {
+        let End { topic, partition } = &self.target;
+        let partition = TopicPartition::new(Arc::clone(&topic.name), partition.index);
+        let all = client::IsolationLevel::ReadUncommitted;
+        let stored = Stretch::new(side, &partition, at..at + 1, all)
+            .next_batch()
+            .await?;
+        match stored {
+            Some(stored) if self.parcel.is_stored_as(&stored)? => Ok(at),
+            _ => Err(Error::State(format!(
+                "{}: {partition} has other records at offset {at} than were sent",
+                side.alias
+            ))),
+        }
+    }
+}

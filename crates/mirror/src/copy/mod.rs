@@ -1,0 +1,27 @@
+//! Copies records, each one once, without transactions.
+//!
+//! A broker appends a batch of an idempotent producer only if its sequence follows that of the batch before. A mirror
+//! goes on as the producer that wrote the last batch of the copy, with the sequence after it. So the append is
+//! conditional: if another batch got there first, such as a late one of a mirror that was killed, the broker refuses this
+//! one or knows it as a duplicate.
+//!
+//! ```text
+//!            ┌──────────────────────── any error ◀─────────────────────────┐
+//!            ▼                                                              │
+//! resume: compare the end of the target ─▶ lane: fetched ─▶ packed ─▶ sent ─▶ acknowledged
+//!         with the source
+//! ```
+//!
+//! `resume`, `pack` and `lane` know no sockets and no clocks. `start`, `copier` and `delivery` do their requests.
+
+mod copier;
+mod delivery;
+mod lane;
+#[cfg(test)]
+mod model_tests;
+mod pack;
+mod resume;
+mod start;
+
+pub(crate) use copier::Copier;
+pub(crate) use resume::Family;

@@ -1,0 +1,271 @@
+//! Makes batches for the target of those of the source.
+//!
+//! A batch gets a new header and keeps its records byte for byte, compressed or not. It is built anew only if a broker
+//! would refuse it or change its times, or if it is small: a request has room for one batch of each partition.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use protocol::RecordSet;
+use protocol::records::{
+    Batch, BatchBuilder, BatchHeader, BuildError, Compression, TimestampType, header_for_producer,
+    next_sequence,
+};
+use types::{Offset, ProducerIdAndEpoch};
+
+use crate::records::{Item, Items};
+use crate::topics::Route;
+use crate::{Error, Result};
+
+/// Smaller batches are joined if several come at once.
+const SMALL_BYTES: usize = 4 * 1024;
+/// The size up to which records are joined, before compression.
+const JOINED_BYTES: usize = 256 * 1024;
+
+/// An idempotent producer, and the sequence of its next record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Writer {
+    pub(super) producer: ProducerIdAndEpoch,
+    pub(super) next_sequence: i32,
+}
+
+/// A batch for the target.
+#[derive(Clone, Debug)]
+pub(super) struct Parcel {
+    pub(super) header: BatchHeader,
+    payload: Bytes,
+    /// The offsets of its records in the source.
+    pub(super) offsets: Vec<Range<Offset>>,
+    /// The leader epoch of its last record in the source.
+    pub(super) leader_epoch: i32,
+}
+
+impl Parcel {
+    /// The batch, without a copy of its records.
+    pub(super) fn records(&self) -> RecordSet {
+        let header = Bytes::copy_from_slice(&self.header.encode());
+        [header, self.payload.clone()].into_iter().collect()
+    }
+
+    /// Whether a batch of the target has these records. The target may have compressed them anew, or set their time.
+    pub(super) fn is_stored_as(&self, stored: &Batch) -> Result<bool> {
+        if stored.header.crc == self.header.crc {
+            return Ok(true);
+        }
+        let (header, bytes) = (self.header, self.records().to_bytes());
+        let mut copies = Items::of(stored)?;
+        for original in Items::of(&Batch { header, bytes })? {
+            let (original, copy) = (original?, copies.next().transpose()?);
+            if !copy.is_some_and(|copy| copy.is_copy_of(&original)) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Packs the batches of one partition, in order.
+#[derive(Debug)]
+pub(super) struct Packer {
+    writer: Writer,
+    /// The target's `max.message.bytes`.
+    batch_bytes_max: usize,
+    /// More for a compacted topic, of which only one batch is in flight.
+    small_bytes: usize,
+    open: Option<Open>,
+}
+
+/// A batch that is being built.
+#[derive(Debug)]
+struct Open {
+    builder: BatchBuilder,
+    compression: Compression,
+    offsets: Vec<Range<Offset>>,
+    leader_epoch: i32,
+}
+
+impl Packer {
+    pub(super) const fn new(writer: Writer, route: &Route) -> Self {
+        Self {
+            writer,
+            batch_bytes_max: route.batch_bytes_max,
+            small_bytes: match route.is_compacted {
+                true => JOINED_BYTES / 2,
+                false => SMALL_BYTES,
+            },
+            open: None,
+        }
+    }
+
+    /// Packs the records from this offset on. After an error the packer must not be used again.
+    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<Parcel>> {
+        let mut parcels = Vec::new();
+        for batch in batches {
+            let header = &batch.header;
+            let is_worth_joining = batches.len() > 1 && batch.bytes.len() < self.small_bytes;
+            if header.base_offset < from || is_worth_joining || !self.may_pass(header) {
+                self.rebuild(batch, from, &mut parcels)?;
+                continue;
+            }
+            self.close(&mut parcels)?;
+            let checked = batch.check_crc();
+            checked.map_err(|error| Error::batch(header.base_offset, &error))?;
+            let offsets = std::iter::once(header.base_offset..header.next_offset()).collect();
+            parcels.push(self.seal(batch, offsets, header.partition_leader_epoch.0));
+        }
+        self.close(&mut parcels)?;
+        Ok(parcels)
+    }
+
+    /// Whether the target would store the records as the source shows them.
+    fn may_pass(&self, header: &BatchHeader) -> bool {
+        i64::from(header.record_count) == header.next_offset() - header.base_offset
+            && header.timestamp_type() == TimestampType::CreateTime
+            && !header.has_delete_horizon()
+            && header.size_in_bytes() <= self.batch_bytes_max
+    }
+
+    fn rebuild(&mut self, batch: &Batch, from: Offset, parcels: &mut Vec<Parcel>) -> Result<()> {
+        let header = &batch.header;
+        let compression = header.compression();
+        let compression = compression.map_err(|error| Error::batch(header.base_offset, &error))?;
+        // Half of the limit, because compression makes random bytes a little longer.
+        let room = JOINED_BYTES.min(self.batch_bytes_max / 2);
+        for item in Items::of(batch)? {
+            let item = item?;
+            if item.offset < from {
+                continue;
+            }
+            let (key, value) = (item.record.key.as_deref(), item.record.value.as_deref());
+            let size = BatchBuilder::record_size_max(key, value, &item.record.headers);
+            let open = self.open.as_mut();
+            let open = open.filter(|it| it.compression == compression);
+            let open = open.filter(|it| it.builder.size_in_bytes() + size <= room);
+            // A time that is too far from the first one's needs a batch of its own, too.
+            if open.is_none_or(|open| open.add(&item, header).is_err()) {
+                self.close(parcels)?;
+                let added = self.open.insert(Open::new(compression)).add(&item, header);
+                added.map_err(|error| Error::batch(header.base_offset, &error))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn close(&mut self, parcels: &mut Vec<Parcel>) -> Result<()> {
+        let Some(open) = self.open.take() else {
+            return Ok(());
+        };
+        let offset = open.offsets.first().map_or(-1, |first| first.start);
+        let batch = open.builder.build();
+        let batch = batch.map_err(|error| Error::batch(offset, &error))?;
+        parcels.push(self.seal(&batch, open.offsets, open.leader_epoch));
+        Ok(())
+    }
+
+    fn seal(&mut self, batch: &Batch, offsets: Vec<Range<Offset>>, leader_epoch: i32) -> Parcel {
+        let header = header_for_producer(batch, self.writer.producer, self.writer.next_sequence);
+        self.writer.next_sequence = next_sequence(header.last_sequence());
+        Parcel {
+            header,
+            payload: batch.payload(),
+            offsets,
+            leader_epoch,
+        }
+    }
+}
+
+impl Open {
+    fn new(compression: Compression) -> Self {
+        Self {
+            builder: BatchBuilder::new(compression),
+            compression,
+            offsets: Vec::new(),
+            leader_epoch: -1,
+        }
+    }
+
+    fn add(&mut self, item: &Item, header: &BatchHeader) -> Result<(), BuildError> {
+        let (key, value) = (item.record.key.as_deref(), item.record.value.as_deref());
+        let headers = &item.record.headers;
+        self.builder
+            .append(item.timestamp_ms, key, value, headers)?;
+        match self.offsets.last_mut() {
+            Some(last) if last.end == item.offset => last.end += 1,
+            _ => self.offsets.push(item.offset..item.offset + 1),
+        }
+        self.leader_epoch = header.partition_leader_epoch.0;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{batch, route, values};
+
+    fn packer(batch_bytes_max: usize) -> Packer {
+        let writer = Writer {
+            producer: ProducerIdAndEpoch::new(9, 0),
+            next_sequence: i32::MAX - 1,
+        };
+        Packer::new(writer, &route(false, batch_bytes_max))
+    }
+
+    fn whole(parcel: &Parcel) -> Batch {
+        Batch::parse(&parcel.records().to_bytes()).unwrap()
+    }
+
+    #[test]
+    fn a_compressed_batch_of_a_transaction_keeps_its_bytes_and_gets_the_mirrors_producer() {
+        let mut builder = BatchBuilder::new(Compression::Zstd);
+        builder.set_base_offset(70).set_transactional(true);
+        for _ in 0..3 {
+            builder.append(5, None, Some(b"x"), &[]).unwrap();
+        }
+        let original = builder.build().unwrap();
+        let mut packer = packer(1 << 20);
+        let parcels = packer.pack(std::slice::from_ref(&original), 70).unwrap();
+        assert_eq!(parcels[0].payload.as_ptr(), original.payload().as_ptr());
+        let sent = whole(&parcels[0]);
+        sent.check_crc().unwrap();
+        assert!(!sent.header.is_transactional());
+        assert_eq!((sent.header.producer_id.0, sent.header.base_offset), (9, 0));
+        assert_eq!(packer.writer.next_sequence, 1, "sequences wrap");
+    }
+
+    #[test]
+    fn small_batches_are_joined_from_the_position_on() {
+        let batches = [batch(0, &["a", "b"]), batch(5, &["c"])];
+        let parcels = packer(1 << 20).pack(&batches, 1).unwrap();
+        assert_eq!(parcels.len(), 1);
+        assert_eq!(parcels[0].offsets, [1..2, 5..6]);
+        assert_eq!(values(&[whole(&parcels[0])]), ["b", "c"]);
+    }
+
+    #[test]
+    fn a_batch_that_the_target_would_refuse_for_its_size_is_split() {
+        let value = "v".repeat(100);
+        let parcels = packer(1000).pack(&[batch(0, &[&*value; 50])], 0).unwrap();
+        let sent: Vec<Batch> = parcels.iter().map(whole).collect();
+        assert!(sent.iter().all(|batch| batch.bytes.len() <= 1000));
+        assert_eq!(values(&sent).len(), 50);
+    }
+
+    #[test]
+    fn the_time_of_the_sources_broker_becomes_that_of_each_record() {
+        let stamped = protocol::records::with_log_append_time(&batch(0, &["a", "b"]), 777);
+        let parcels = packer(1 << 20).pack(&[stamped], 0).unwrap();
+        let items = Items::of(&whole(&parcels[0])).unwrap();
+        let times = items.map(|item| item.map(|it| (it.timestamp_ms, it.is_stamped)).unwrap());
+        assert_eq!(times.collect::<Vec<_>>(), [(777, false); 2]);
+    }
+
+    #[test]
+    fn a_damaged_batch_does_not_get_a_right_checksum() {
+        let mut bytes = batch(3, &["abc"]).bytes.to_vec();
+        bytes[68] ^= 1;
+        let damaged = Batch::parse(&bytes.into()).unwrap();
+        let refused = packer(1 << 20).pack(&[damaged], 3);
+        assert!(matches!(refused, Err(Error::Batch { offset: 3, .. })));
+    }
+}

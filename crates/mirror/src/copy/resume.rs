@@ -1,0 +1,110 @@
+//! Where a mirror goes on, and as which producer.
+
+use protocol::records::{Batch, crc32c, next_sequence};
+use types::{Offset, ProducerId, ProducerIdAndEpoch};
+
+use super::pack::Writer;
+use crate::Result;
+use crate::anchors::Anchor;
+use crate::compare::{Rest, compare};
+use crate::records::{Batches, Records};
+
+/// The low bits of a producer id, which tell the producers of a family apart.
+const MEMBER_BITS: u32 = 40;
+
+/// The producer ids with which mirrors of one source write. They are above 2⁶², where no cluster hands any out, so all
+/// mirrors know them without asking each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Family(i64);
+
+impl Family {
+    pub(crate) fn of(source_alias: &str) -> Self {
+        let hash = crc32c(source_alias.as_bytes()) >> 10;
+        Self(1 << 22 | i64::from(hash))
+    }
+
+    pub(crate) const fn has(self, id: ProducerId) -> bool {
+        id.0 >> MEMBER_BITS == self.0
+    }
+
+    /// The producer that begins where a log ends. Two mirrors that see the same end are the same producer.
+    pub(super) fn beginning_at(self, end: Offset) -> Writer {
+        let id = self.0 << MEMBER_BITS | end & ((1 << MEMBER_BITS) - 1);
+        Writer {
+            producer: ProducerIdAndEpoch::new(id, 0),
+            next_sequence: 0,
+        }
+    }
+}
+
+/// What is known before the logs are compared.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Known {
+    /// The comparison begins here.
+    pub(super) anchor: Anchor,
+    /// The source's records before this offset are copied, wherever to. MirrorMaker 2 tells no more than that.
+    pub(super) copied_end: Offset,
+    /// The target's high watermark.
+    pub(super) target_end: Offset,
+    /// Whether one of the topics is compacted.
+    pub(super) is_compacted: bool,
+}
+
+/// Where to go on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Resumed {
+    pub(super) anchor: Anchor,
+    pub(super) writer: Writer,
+}
+
+/// Compares the logs from the anchor on. `target` begins one offset earlier, with the last batch that is known to be
+/// copied.
+pub(super) async fn resume(
+    family: Family,
+    known: Known,
+    source: impl Batches,
+    target: impl Batches,
+) -> Result<Resumed> {
+    let Known { anchor, .. } = known;
+    let watched = Watched {
+        batches: target,
+        family,
+        writer: None,
+    };
+    let mut target = Records::new(watched, anchor.downstream..known.target_end);
+    let mut source = Records::new(source, anchor.upstream..Offset::MAX);
+    let compared = compare(&mut source, &mut target, Rest::Read).await?;
+    // With a key's values a, b, a of which the source has kept only the last, the first copy would pass for it, and b
+    // would stay the newest. So compacted logs have to agree in every record, or all since the anchor is copied again.
+    let is_doubtful = known.is_compacted && compared.earlier_count + compared.other_count > 0;
+    let reached = compared.reached.filter(|_| !is_doubtful).unwrap_or(anchor);
+    let writer = target.into_batches().writer;
+    Ok(Resumed {
+        anchor: match reached.upstream < known.copied_end {
+            true => Anchor::new(known.copied_end, reached.downstream),
+            false => reached,
+        },
+        writer: writer.unwrap_or_else(|| family.beginning_at(known.target_end)),
+    })
+}
+
+/// The target's batches, and the producer of the last one that a mirror of this source wrote.
+struct Watched<B> {
+    batches: B,
+    family: Family,
+    writer: Option<Writer>,
+}
+
+impl<B: Batches> Batches for Watched<B> {
+    async fn next_batch(&mut self) -> Result<Option<Batch>> {
+        let batch = self.batches.next_batch().await?;
+        let header = batch.as_ref().map(|batch| batch.header);
+        if let Some(header) = header.filter(|header| self.family.has(header.producer_id)) {
+            self.writer = Some(Writer {
+                producer: ProducerIdAndEpoch::new(header.producer_id.0, header.producer_epoch.0),
+                next_sequence: next_sequence(header.last_sequence()),
+            });
+        }
+        Ok(batch)
+    }
+}

@@ -1,0 +1,47 @@
+//! What can go wrong between two clusters.
+
+use std::sync::Arc;
+
+use types::{ErrorCode, Offset};
+
+/// The result of work on the clusters.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why work on the clusters failed.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum Error {
+    /// A cluster cannot be reached, or refuses a request.
+    #[error("{alias}: {error}")]
+    Cluster {
+        /// The cluster.
+        alias: Arc<str>,
+        /// What its client says.
+        error: Box<client::Error>,
+    },
+    /// A batch is damaged, or its records cannot be written again.
+    #[error("the batch at offset {offset}: {reason}")]
+    Batch {
+        /// Where it begins.
+        offset: Offset,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// The clusters are in a state in which the work cannot be done.
+    #[error("{0}")]
+    State(String),
+}
+
+impl Error {
+    pub(crate) fn batch(offset: Offset, reason: &impl ToString) -> Self {
+        let reason = reason.to_string();
+        Self::Batch { offset, reason }
+    }
+
+    /// Kafka's code, if a cluster has refused a request.
+    pub(crate) fn code(&self) -> Option<ErrorCode> {
+        match self {
+            Self::Cluster { error, .. } => error.code(),
+            Self::Batch { .. } | Self::State(_) => None,
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Moves groups to the other cluster: gives them the offsets there at which they stopped here.
+
+use std::collections::{BTreeMap, HashMap};
+
+use types::{Offset, TimestampMs, TopicPartition};
+
+use crate::anchors::{Anchor, Anchors};
+use crate::formats::Checkpoint;
+use crate::groups::{self, Existing};
+use crate::settings::{Choice, Flow};
+use crate::{Error, Pair, Result, Side, journal, topics, translate};
+
+/// Which groups move where.
+#[derive(Clone, Debug)]
+pub struct Order<'a> {
+    /// The flow from the cluster that the groups leave to the one that they go to. It need not be enabled.
+    pub flow: &'a Flow,
+    /// The flow in the other direction, if it is enabled: groups that have read its copies go back to the originals.
+    pub back: Option<&'a Flow>,
+    /// The groups; `None` for all that the flow chooses.
+    pub groups: Option<Choice>,
+    /// Whether nothing is committed.
+    pub is_dry_run: bool,
+}
+
+/// What was done.
+#[derive(Clone, Debug)]
+pub struct Outcome {
+    /// Why the cluster that the groups leave could not be asked. Their last checkpoints were used then.
+    pub source_error: Option<Error>,
+    /// Each group by name, with its new offsets or why it has not moved.
+    pub groups: BTreeMap<String, Result<Vec<Moved>>>,
+}
+
+/// The offset of a group for one partition.
+#[derive(Clone, Debug)]
+pub struct Moved {
+    /// The partition in the cluster that the group goes to.
+    pub partition: TopicPartition,
+    /// Its offset in the cluster that it leaves.
+    pub from: Offset,
+    /// Its offset now.
+    pub to: Offset,
+    /// Whether it had a later offset there already, which stays.
+    pub is_kept: bool,
+    /// When the checkpoint was written, if one was used.
+    pub checkpoint_ms: Option<TimestampMs>,
+}
+
+type Translated = BTreeMap<String, Result<Vec<(Checkpoint, Option<TimestampMs>)>>>;
+
+/// Commits the translated offsets of the groups that have members in neither cluster. Offsets never move back, so it may
+/// be repeated.
+///
+/// # Errors
+/// The cluster that the groups go to cannot be asked.
+pub async fn fail_over(order: &Order<'_>) -> Result<Outcome> {
+    let target = Side::connect(&order.flow.target).await?;
+    let choice = order.groups.as_ref().unwrap_or(&order.flow.rules.groups);
+    let (translated, source_error) = match Box::pin(translate_all(order, choice, &target)).await {
+        Ok(translated) => (translated, None),
+        Err(error) if is_down(&error, &order.flow.source.alias) => (
+            of_checkpoints(order.flow, choice, &target).await?,
+            Some(error),
+        ),
+        Err(error) => return Err(error),
+    };
+    let mut busy = groups::list(&target).await?;
+    busy.retain(groups::has_members);
+    let mut outcome = BTreeMap::new();
+    for (name, translated) in translated {
+        let moved = match busy.iter().any(|group| group.group_id == name) {
+            true => Err(has_members(&target)),
+            false => async { commit(&target, translated?, order.is_dry_run).await }.await,
+        };
+        outcome.insert(name, moved);
+    }
+    Ok(Outcome {
+        source_error,
+        groups: outcome,
+    })
+}
+
+/// Whether this cluster does not answer. One that refuses a request or a login is not down.
+fn is_down(error: &Error, source_alias: &str) -> bool {
+    let Error::Cluster { alias, error } = error else {
+        return false;
+    };
+    let is_silent = matches!(
+        **error,
+        client::Error::TimedOut { .. } | client::Error::BrokerUnreachable { .. }
+    );
+    **alias == *source_alias && (is_silent || error.is_retriable())
+}
+
+fn has_members(side: &Side) -> Error {
+    Error::State(format!("it has members in {}; stop them first", side.alias))
+}
+
+/// Translates what the groups have committed by now.
+async fn translate_all(order: &Order<'_>, choice: &Choice, target: &Side) -> Result<Translated> {
+    let source = Side::connect(&order.flow.source).await?;
+    let groups = groups::read(&source, choice).await?;
+    let there = order
+        .flow
+        .is_enabled
+        .then(|| Pair::of(order.flow, source.clone(), target.clone()));
+    let back = order
+        .back
+        .map(|flow| Pair::of(flow, target.clone(), source.clone()));
+    let (there, back) = (Way::open(there).await?, Way::open(back).await?);
+    let mut translated = Translated::new();
+    for group in groups {
+        let mut checkpoints = Vec::new();
+        for (partition, committed) in &group.offsets {
+            let from = committed.offset;
+            let moved = match (
+                there.as_ref().filter(|it| it.copies(&partition.topic)),
+                &back,
+            ) {
+                (Some(there), _) => Some(there.forward(partition, from).await?),
+                (None, Some(back)) => back.backward(partition, from).await?,
+                (None, None) => None,
+            };
+            checkpoints.extend(moved.map(|(partition, to)| Checkpoint {
+                group: group.name.clone(),
+                partition,
+                offsets: Anchor::new(from, to),
+                metadata: committed.metadata.clone(),
+            }));
+        }
+        if !checkpoints.is_empty() {
+            let checkpoints = checkpoints.into_iter().map(|it| (it, None)).collect();
+            let result = if group.has_members {
+                Err(has_members(&source))
+            } else {
+                Ok(checkpoints)
+            };
+            translated.insert(group.name, result);
+        }
+    }
+    Ok(translated)
+}
+
+/// A flow with the topics that it has copied, and its offset syncs.
+struct Way {
+    pair: Pair,
+    listed: Vec<topics::Listed>,
+    anchors: HashMap<TopicPartition, Anchors>,
+}
+
+impl Way {
+    async fn open(pair: Option<Pair>) -> Result<Option<Self>> {
+        let Some(pair) = pair else { return Ok(None) };
+        let mut listed = topics::list(&pair).await?;
+        listed.retain(|topic| topic.target.is_some());
+        let mut anchors = journal::anchors(&pair).await?;
+        // Offset syncs in the source outlive a target that was set up anew. Positions do not.
+        let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+        anchors.retain(|partition, _| positions.contains_key(partition));
+        Ok(Some(Self {
+            pair,
+            listed,
+            anchors,
+        }))
+    }
+
+    fn copies(&self, topic: &str) -> bool {
+        self.listed
+            .binary_search_by(|it| (*it.source.name).cmp(topic))
+            .is_ok()
+    }
+
+    fn anchors(&self, partition: &TopicPartition) -> Anchors {
+        self.anchors.get(partition).cloned().unwrap_or_default()
+    }
+
+    /// From an original to its copy.
+    async fn forward(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Result<(TopicPartition, Offset)> {
+        let anchors = self.anchors(partition);
+        let translated = translate::downstream(&self.pair, (partition, offset), &anchors, None);
+        Ok((self.pair.remote(partition), translated.await?))
+    }
+
+    /// From a copy to its original, if it is a copy.
+    async fn backward(
+        &self,
+        copy: &TopicPartition,
+        offset: Offset,
+    ) -> Result<Option<(TopicPartition, Offset)>> {
+        let original = self
+            .pair
+            .rules
+            .naming
+            .original(&self.pair.source.alias, &copy.topic);
+        let Some(topic) = original.filter(|topic| self.copies(topic)) else {
+            return Ok(None);
+        };
+        let partition = TopicPartition::new(topic, copy.partition);
+        let anchors = self.anchors(&partition);
+        let translated = translate::upstream(&self.pair, (&partition, offset), &anchors).await?;
+        Ok(Some((partition, translated)))
+    }
+}
+
+/// What the last checkpoints say.
+async fn of_checkpoints(flow: &Flow, choice: &Choice, target: &Side) -> Result<Translated> {
+    let all = journal::checkpoints(target, &flow.source.alias, &flow.rules).await?;
+    let existing = target.client().all_topics().await.map_err(target.blame())?;
+    let mut by_group: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for (checkpoint, at_ms) in all {
+        if choice.has(&checkpoint.group)
+            && existing.topics.contains_key(&checkpoint.partition.topic)
+        {
+            let of_group = by_group.entry(checkpoint.group.clone()).or_default();
+            of_group.push((checkpoint, Some(at_ms)));
+        }
+    }
+    Ok(by_group
+        .into_iter()
+        .map(|(name, it)| (name, Ok(it)))
+        .collect())
+}
+
+async fn commit(
+    target: &Side,
+    translated: Vec<(Checkpoint, Option<TimestampMs>)>,
+    is_dry_run: bool,
+) -> Result<Vec<Moved>> {
+    let (checkpoints, times): (Vec<_>, Vec<_>) = translated.into_iter().unzip();
+    let offsets = groups::commit(target, &checkpoints, Existing::KeptIfLater, is_dry_run).await?;
+    let all = checkpoints.into_iter().zip(times).zip(offsets);
+    let moved = all.map(|((checkpoint, checkpoint_ms), to)| Moved {
+        partition: checkpoint.partition,
+        from: checkpoint.offsets.upstream,
+        to,
+        is_kept: to > checkpoint.offsets.downstream,
+        checkpoint_ms,
+    });
+    Ok(moved.collect())
+}

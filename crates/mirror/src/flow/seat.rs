@@ -1,0 +1,109 @@
+//! Only one process runs a flow: the member of a group in the target that has partition 0 of a topic.
+//!
+//! The group is the one in which the workers of MirrorMaker 2 meet. A group takes only members of one protocol, so a
+//! mirror waits while MirrorMaker 2 runs, and goes on when that has ended.
+
+use std::time::Duration;
+
+use client::group::{Assignor, Selection};
+use client::{ConsumerConfig, GroupConfig, GroupConsumer};
+use tokio::time::{sleep, timeout};
+use types::{ErrorCode, TopicPartition};
+
+use crate::board::Board;
+use crate::{Result, Side};
+
+/// After this time another process goes on for one that was killed. Brokers allow 6 s at the least.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(8);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+const TRY_EVERY: Duration = Duration::from_secs(1);
+/// A member that cannot leave in this time is removed after its session.
+const LEAVE_WITHIN: Duration = Duration::from_secs(3);
+
+/// A place in the group.
+#[derive(Debug)]
+pub(crate) struct Seat {
+    side: Side,
+    group: String,
+    partition: TopicPartition,
+    member: Option<GroupConsumer>,
+}
+
+impl Seat {
+    /// The topic must exist.
+    pub(crate) async fn new(target: &Side, group: &str, topic: &str) -> Result<Self> {
+        Ok(Self {
+            side: target.again().await?,
+            group: group.to_owned(),
+            partition: TopicPartition::new(topic, 0),
+            member: None,
+        })
+    }
+
+    /// Waits until it is this process's turn. Cancel-safe.
+    pub(crate) async fn take(&mut self, board: &Board) -> Result<()> {
+        let mut is_told = false;
+        loop {
+            let other = match self.look().await {
+                Ok(true) => return Ok(()),
+                Ok(false) if self.member.as_ref().is_some_and(GroupConsumer::is_settled) => {
+                    "another mirror"
+                }
+                Ok(false) => continue,
+                Err(error) if error.code() == Some(ErrorCode::InconsistentGroupProtocol) => {
+                    sleep(TRY_EVERY).await;
+                    "MirrorMaker 2"
+                }
+                Err(error) => return Err(error),
+            };
+            if !std::mem::replace(&mut is_told, true) {
+                board.tell(format!("{other} runs this flow; standing by"));
+            }
+        }
+    }
+
+    /// Stays in the group until the turn is over. Cancel-safe.
+    pub(crate) async fn lost(&mut self) -> Result<()> {
+        while self.look().await? {}
+        Ok(())
+    }
+
+    /// Whether it is this process's turn.
+    async fn look(&mut self) -> Result<bool> {
+        let member = match &mut self.member {
+            Some(member) => member,
+            None => self
+                .member
+                .insert(join(&self.side, &self.group, &self.partition.topic)?),
+        };
+        match member.poll(LOOK_EVERY).await {
+            Ok(_records) => Ok(member.assignment().contains(&self.partition)),
+            Err(error) => {
+                self.leave().await;
+                Err(self.side.blame()(error))
+            }
+        }
+    }
+
+    /// Lets the next process go on at once.
+    pub(crate) async fn leave(&mut self) {
+        if let Some(member) = self.member.take() {
+            drop(timeout(LEAVE_WITHIN, member.close()).await);
+        }
+    }
+}
+
+fn join(side: &Side, group: &str, topic: &str) -> Result<GroupConsumer> {
+    let config = GroupConfig {
+        group_id: group.to_owned(),
+        // With it, a member that joins takes nothing from the one that works.
+        assignors: vec![Assignor::CooperativeSticky],
+        session_timeout: SESSION_TIMEOUT,
+        heartbeat_interval: HEARTBEAT_INTERVAL,
+        is_auto_commit: false,
+        ..GroupConfig::default()
+    };
+    let (client, selection) = (side.client().clone(), Selection::topics([topic]));
+    GroupConsumer::new(client, ConsumerConfig::default(), config, selection).map_err(side.blame())
+}

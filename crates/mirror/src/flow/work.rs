@@ -1,0 +1,107 @@
+//! The tasks of a flow whose turn it is.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::board::Board;
+use crate::copy::Copier;
+use crate::journal::Journal;
+use crate::topics::Routes;
+use crate::{Error, Pair, Result, acls, groups, topics};
+
+/// After a kill, MirrorMaker 2 would copy the records of this long once more.
+const JOURNAL_EVERY: Duration = Duration::from_secs(1);
+/// How long a stop waits for the last positions to be written.
+const STOP_WITHIN: Duration = Duration::from_secs(15);
+
+/// Copying, and all that goes with it. Dropping it ends the tasks at once.
+#[derive(Debug)]
+pub(crate) struct Work {
+    /// Tasks that may end at any point.
+    chores: JoinSet<()>,
+    /// The copier with its journal, which end in order.
+    copying: JoinSet<()>,
+    stop: CancellationToken,
+}
+
+impl Work {
+    /// Reads the state of the flow and starts its tasks. The topic of positions must exist.
+    pub(crate) async fn start(pair: &Pair, board: &Arc<Board>) -> Result<Self> {
+        let journal = Journal::open(pair, board).await?;
+        let copier = Copier::connect(pair, board).await?;
+        let (routes, watched) = watch::channel(Routes::new());
+        let (mut chores, mut copying) = (JoinSet::new(), JoinSet::new());
+        chores.spawn(topics::watch(pair.clone(), Arc::clone(board), routes));
+        if let Some(every) = pair.rules.emit_checkpoints {
+            chores.spawn(groups::watch(pair.clone(), Arc::clone(board), every));
+        }
+        if let Some(every) = pair.rules.sync_acls {
+            chores.spawn(sync_acls(pair.clone(), Arc::clone(board), every));
+        }
+        let (stop, copied) = (CancellationToken::new(), CancellationToken::new());
+        let (running, when_ended) = (
+            copier.run(watched, stop.clone()),
+            copied.clone().drop_guard(),
+        );
+        copying.spawn(async move {
+            running.await;
+            drop(when_ended);
+        });
+        copying.spawn(keep_journal(journal, Arc::clone(board), copied));
+        Ok(Self {
+            chores,
+            copying,
+            stop,
+        })
+    }
+
+    /// Waits until a task has ended, which none does by itself. Cancel-safe.
+    pub(crate) async fn failed(&mut self) -> Error {
+        let ended = tokio::select! {
+            ended = self.chores.join_next() => ended,
+            ended = self.copying.join_next() => ended,
+        };
+        let why = ended
+            .and_then(Result::err)
+            .map(|error| format!(": {error}"));
+        Error::State(format!(
+            "a task of the mirror has ended{}",
+            why.unwrap_or_default()
+        ))
+    }
+
+    /// Waits for what is in flight, and writes the last positions.
+    pub(crate) async fn stop(mut self) {
+        self.chores.shutdown().await;
+        self.stop.cancel();
+        let ended = async { while self.copying.join_next().await.is_some() {} };
+        // What the journal lacks is found by the next start.
+        drop(timeout(STOP_WITHIN, ended).await);
+    }
+}
+
+async fn keep_journal(journal: Journal, board: Arc<Board>, copied: CancellationToken) {
+    loop {
+        let is_last = timeout(JOURNAL_EVERY, copied.cancelled()).await.is_ok();
+        journal.write(&board).await;
+        board.tell_of_partitions();
+        if is_last {
+            return;
+        }
+    }
+}
+
+async fn sync_acls(pair: Pair, board: Arc<Board>, every: Duration) {
+    loop {
+        let synced = async { acls::create(&pair.target, &acls::of_copies(&pair).await?).await };
+        if let Some(count @ 1..) = board.on_outcome("rules of access", synced.await) {
+            board.tell(format!("rules of access created: {count}"));
+        }
+        sleep(every).await;
+    }
+}

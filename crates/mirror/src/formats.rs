@@ -1,0 +1,215 @@
+//! The records of MirrorMaker 2's own topics, byte for byte.
+
+use bytes::{Buf as _, BufMut as _, Bytes};
+use serde::{Deserialize, Serialize};
+use types::{Offset, TimestampMs, TopicPartition};
+
+use crate::anchors::Anchor;
+
+/// The connector under whose name Kafka Connect stores MirrorMaker's positions.
+const CONNECTOR: &str = "MirrorSourceConnector";
+/// The version of heartbeats and checkpoints.
+const VERSION: i16 = 0;
+
+/// A key and a value.
+pub(crate) type Entry = (Bytes, Bytes);
+
+/// Says that a mirror from `source` to `target` runs.
+pub(crate) fn heartbeat(source: &str, target: &str, now_ms: TimestampMs) -> Entry {
+    let (mut key, mut value) = (Vec::new(), Vec::new());
+    put_text(&mut key, source);
+    put_text(&mut key, target);
+    value.put_i16(VERSION);
+    value.put_i64(now_ms);
+    (key.into(), value.into())
+}
+
+/// A record of the source, and the offset of its copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OffsetSync {
+    /// The partition of the source.
+    pub(crate) partition: TopicPartition,
+    pub(crate) record: Anchor,
+}
+
+impl OffsetSync {
+    pub(crate) fn encode(&self) -> Entry {
+        let (mut key, mut value) = (Vec::new(), Vec::new());
+        put_partition(&mut key, &self.partition);
+        put_anchor(&mut value, self.record);
+        (key.into(), value.into())
+    }
+
+    pub(crate) fn decode(mut key: &[u8], mut value: &[u8]) -> Option<Self> {
+        Some(Self {
+            partition: partition(&mut key)?,
+            record: anchor(&mut value)?,
+        })
+    }
+}
+
+/// A group's offset in the source, and where it goes on in the target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Checkpoint {
+    pub(crate) group: String,
+    /// The partition of the target.
+    pub(crate) partition: TopicPartition,
+    pub(crate) offsets: Anchor,
+    /// What the group has committed with its offset.
+    pub(crate) metadata: String,
+}
+
+impl Checkpoint {
+    pub(crate) fn encode(&self) -> Entry {
+        let (mut key, mut value) = (Vec::new(), Vec::new());
+        put_text(&mut key, &self.group);
+        put_partition(&mut key, &self.partition);
+        value.put_i16(VERSION);
+        put_anchor(&mut value, self.offsets);
+        put_text(&mut value, &self.metadata);
+        (key.into(), value.into())
+    }
+
+    pub(crate) fn decode(mut key: &[u8], mut value: &[u8]) -> Option<Self> {
+        value.try_get_i16().ok().filter(|it| *it == VERSION)?;
+        Some(Self {
+            group: text(&mut key)?,
+            partition: partition(&mut key)?,
+            offsets: anchor(&mut value)?,
+            metadata: text(&mut value)?,
+        })
+    }
+}
+
+/// How far a partition is copied. MirrorMaker 2 reads and writes only `offset`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Position {
+    /// The last offset of the source that is copied. Inclusive.
+    pub(crate) offset: Offset,
+    /// The offset after its copy. Exclusive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) target_end: Option<Offset>,
+    /// The source's leader epoch there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) leader_epoch: Option<i32>,
+    /// The ids of the two topics, which tell one that was created again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) source_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) target_id: Option<String>,
+    /// Why the partition is not copied now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) trouble: Option<String>,
+}
+
+/// Connect finds a position by the bytes of its key, so the fields stand in the order of Java's hash map.
+#[derive(Serialize, Deserialize)]
+struct PositionKey {
+    cluster: String,
+    partition: i32,
+    topic: String,
+}
+
+impl Position {
+    /// The offset of the source from which on nothing is copied.
+    pub(crate) fn copied_end(&self) -> Offset {
+        self.offset.saturating_add(1).max(0)
+    }
+
+    /// The place in both logs, unless MirrorMaker 2 wrote the position.
+    pub(crate) fn anchor(&self) -> Option<Anchor> {
+        Some(Anchor::new(self.copied_end(), self.target_end?.max(0)))
+    }
+
+    pub(crate) fn move_to(&mut self, anchor: Anchor, leader_epoch: i32) {
+        self.offset = anchor.upstream - 1;
+        self.target_end = Some(anchor.downstream);
+        self.leader_epoch = Some(leader_epoch);
+    }
+
+    pub(crate) fn encode(&self, source_alias: &str, partition: &TopicPartition) -> Entry {
+        let key = PositionKey {
+            cluster: source_alias.to_owned(),
+            partition: partition.partition,
+            topic: partition.topic.to_string(),
+        };
+        (json(&(CONNECTOR, key)), json(self))
+    }
+
+    /// The partition that a key names, unless it is of another connector or source.
+    pub(crate) fn partition_of(key: &[u8], source_alias: &str) -> Option<TopicPartition> {
+        let (connector, key): (String, PositionKey) = serde_json::from_slice(key).ok()?;
+        let is_meant = connector == CONNECTOR && key.cluster == source_alias;
+        is_meant.then(|| TopicPartition::new(key.topic, key.partition))
+    }
+
+    pub(crate) fn decode(value: &[u8]) -> Option<Self> {
+        serde_json::from_slice(value).ok()
+    }
+}
+
+fn json(value: &impl Serialize) -> Bytes {
+    let written = serde_json::to_vec(value);
+    written.expect("numbers and texts are valid JSON").into()
+}
+
+/// Brokers refuse longer names and metadata than two bytes can count.
+fn put_text(out: &mut Vec<u8>, text: &str) {
+    let text = &text[..text.floor_char_boundary(i16::MAX.unsigned_abs().into())];
+    out.put_i16(i16::try_from(text.len()).unwrap_or(i16::MAX));
+    out.put_slice(text.as_bytes());
+}
+
+fn text(bytes: &mut &[u8]) -> Option<String> {
+    let length = usize::try_from(bytes.try_get_i16().ok()?).ok()?;
+    Some(String::from_utf8_lossy(bytes.split_off(..length)?).into_owned())
+}
+
+fn put_partition(out: &mut Vec<u8>, partition: &TopicPartition) {
+    put_text(out, &partition.topic);
+    out.put_i32(partition.partition);
+}
+
+fn partition(bytes: &mut &[u8]) -> Option<TopicPartition> {
+    Some(TopicPartition::new(text(bytes)?, bytes.try_get_i32().ok()?))
+}
+
+fn put_anchor(out: &mut Vec<u8>, anchor: Anchor) {
+    out.put_i64(anchor.upstream);
+    out.put_i64(anchor.downstream);
+}
+
+fn anchor(bytes: &mut &[u8]) -> Option<Anchor> {
+    let mut offset = || bytes.try_get_i64().ok().filter(|offset| *offset >= 0);
+    Some(Anchor::new(offset()?, offset()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_position_has_the_key_that_mirror_maker_writes() {
+        let partition = TopicPartition::new("orders", 2);
+        let (key, value) = Position::default().encode("A", &partition);
+        let theirs = br#"["MirrorSourceConnector",{"cluster":"A","partition":2,"topic":"orders"}]"#;
+        assert_eq!((&*key, &*value), (&theirs[..], &br#"{"offset":0}"#[..]));
+        assert_eq!(Position::partition_of(&key, "A"), Some(partition));
+        assert_eq!(Position::partition_of(&key, "B"), None);
+    }
+
+    #[test]
+    fn a_checkpoint_is_read_whole_or_not_at_all() {
+        let checkpoint = Checkpoint {
+            group: "g".to_owned(),
+            partition: TopicPartition::new("A.t", 1),
+            offsets: Anchor::new(7, 5),
+            metadata: "ñ".to_owned(),
+        };
+        let (key, value) = checkpoint.encode();
+        assert_eq!(&*key, b"\0\x01g\0\x03A.t\0\0\0\x01");
+        assert_eq!(Checkpoint::decode(&key, &value), Some(checkpoint));
+        assert!((0..value.len()).all(|cut| Checkpoint::decode(&key, &value[..cut]).is_none()));
+    }
+}

@@ -1,0 +1,236 @@
+//! The compacted topics in which a flow keeps its state: positions, offset syncs, checkpoints and heartbeats.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::NewTopic;
+use client::producer::Record;
+use client::{IsolationLevel, Producer, ProducerConfig};
+use types::{ErrorCode, TimestampMs, TopicPartition};
+
+use crate::anchors::{Anchors, Run};
+use crate::board::Board;
+use crate::formats::{Checkpoint, Entry, OffsetSync, Position};
+use crate::pair::partitions_of;
+use crate::records::Item;
+use crate::settings::Rules;
+use crate::stretch::Stretch;
+use crate::{Pair, Result, Side};
+
+/// MirrorMaker's default for its own topics.
+const REPLICAS_MAX: i16 = 3;
+/// Positions, checkpoints and heartbeats are compacted from this size on: a start reads them whole.
+const SEGMENT_BYTES: &str = "16777216";
+/// What is not written in this time is out of date anyway.
+const WRITE_WITHIN: Duration = Duration::from_secs(15);
+
+/// How much of its past a topic keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Past {
+    /// Only the newest record of a key matters.
+    Short,
+    /// Older records help too, so segments have the usual size and age.
+    Long,
+}
+
+/// Makes a compacted topic with one partition, unless it exists.
+pub(crate) async fn ensure(side: &Side, name: &str, factor: Option<i16>, past: Past) -> Result<()> {
+    // Who may only write to it must not be refused for want of the right to create it.
+    if side.topic(name).await?.is_some() {
+        return Ok(());
+    }
+    let mut configs = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
+    if past == Past::Short {
+        configs.insert("segment.bytes".to_owned(), SEGMENT_BYTES.to_owned());
+    }
+    let factor = match factor {
+        Some(factor) => factor,
+        None => side.broker_count().await?.min(REPLICAS_MAX),
+    };
+    let topic = NewTopic {
+        name: name.to_owned(),
+        partition_count: Some(1),
+        replication_factor: Some(factor),
+        assignment: Vec::new(),
+        configs,
+    };
+    let created = side.admin.create_topics(&[topic], false).await;
+    match created.map_err(side.blame())?.pop() {
+        Some((_, Err(error))) if error.code() != Some(ErrorCode::TopicAlreadyExists) => {
+            Err(side.blame()(error))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Shows every record of a topic to `see`, partition by partition. A topic that does not exist has none.
+pub(crate) async fn read(side: &Side, name: &str, mut see: impl FnMut(Item) + Send) -> Result<()> {
+    let Some(topic) = side.topic(name).await? else {
+        return Ok(());
+    };
+    for partition in partitions_of(&topic) {
+        let bounds = side.bounds(&partition, IsolationLevel::ReadUncommitted);
+        let mut records = Stretch::committed(side, &partition, bounds.await?).records();
+        while let Some(item) = records.next().await? {
+            see(item);
+        }
+    }
+    Ok(())
+}
+
+fn parts(item: &Item) -> (&[u8], &[u8]) {
+    let (key, value) = (item.record.key.as_deref(), item.record.value.as_deref());
+    (key.unwrap_or_default(), value.unwrap_or_default())
+}
+
+/// How far each partition of the source is copied.
+pub(crate) async fn positions(
+    target: &Side,
+    source_alias: &str,
+    rules: &Rules,
+) -> Result<BTreeMap<TopicPartition, Position>> {
+    let mut positions = BTreeMap::new();
+    let see = |item| {
+        let (key, value) = parts(&item);
+        if let Some(partition) = Position::partition_of(key, source_alias) {
+            match Position::decode(value) {
+                Some(position) => positions.insert(partition, position),
+                None => positions.remove(&partition),
+            };
+        }
+    };
+    read(target, &rules.own_topics.positions, see).await?;
+    Ok(positions)
+}
+
+/// What the offset syncs say of each partition of the source.
+pub(crate) async fn anchors(pair: &Pair) -> Result<HashMap<TopicPartition, Anchors>> {
+    let mut anchors: HashMap<TopicPartition, Anchors> = HashMap::new();
+    let see = |item| {
+        let (key, value) = parts(&item);
+        if let Some(sync) = OffsetSync::decode(key, value) {
+            let known = anchors.entry(sync.partition).or_default();
+            known.push(Run::of_record(sync.record));
+        }
+    };
+    let (side, name) = pair.offset_syncs();
+    if pair.rules.own_topics.has_syncs {
+        read(side, &name, see).await?;
+    }
+    Ok(anchors)
+}
+
+/// The newest checkpoint of each group and partition, and when it was written.
+pub(crate) async fn checkpoints(
+    target: &Side,
+    source_alias: &str,
+    rules: &Rules,
+) -> Result<Vec<(Checkpoint, TimestampMs)>> {
+    let mut newest = BTreeMap::new();
+    let see = |item| {
+        let (key, value) = parts(&item);
+        match Checkpoint::decode(key, value) {
+            Some(checkpoint) => newest.insert(key.to_vec(), (checkpoint, item.timestamp_ms)),
+            None => newest.remove(key),
+        };
+    };
+    read(target, &rules.naming.checkpoints(source_alias), see).await?;
+    Ok(newest.into_values().collect())
+}
+
+/// Writes to one of the topics.
+#[derive(Debug)]
+pub(crate) struct Pen {
+    side: Side,
+    topic: Arc<str>,
+    producer: Producer,
+}
+
+impl Pen {
+    pub(crate) fn new(side: &Side, topic: &str) -> Result<Self> {
+        let config = ProducerConfig {
+            may_create_topics: false,
+            delivery_timeout: WRITE_WITHIN,
+            block_max: WRITE_WITHIN,
+            ..ProducerConfig::default()
+        };
+        let producer = Producer::new(side.client().clone(), config);
+        Ok(Self {
+            side: side.clone(),
+            topic: topic.into(),
+            producer: producer.map_err(side.blame())?,
+        })
+    }
+
+    /// Writes all entries, in order, each to the partition that Java's producer chooses for its key.
+    pub(crate) async fn write(&self, entries: Vec<Entry>) -> Result<()> {
+        let mut deliveries = Vec::new();
+        for (key, value) in entries {
+            let record = Record {
+                topic: Arc::clone(&self.topic),
+                key: Some(key),
+                value: Some(value),
+                ..Record::default()
+            };
+            let sent = self.producer.send(&record).await;
+            deliveries.push(sent.map_err(self.side.blame())?);
+        }
+        for delivery in deliveries {
+            delivery.wait().await.map_err(self.side.blame())?;
+        }
+        Ok(())
+    }
+}
+
+/// Writes how far the partitions are. Nothing depends on its being up to date: what it lacks is found by comparing.
+#[derive(Debug)]
+pub(crate) struct Journal {
+    source_alias: Arc<str>,
+    positions: Pen,
+    syncs: Option<Pen>,
+}
+
+impl Journal {
+    /// Reads the state onto the board. The topic of positions must exist.
+    pub(crate) async fn open(pair: &Pair, board: &Board) -> Result<Self> {
+        let own = &pair.rules.own_topics;
+        let (side, name) = pair.offset_syncs();
+        if own.has_syncs {
+            ensure(side, &name, own.syncs_factor, Past::Long).await?;
+        }
+        for (partition, position) in
+            positions(&pair.target, &pair.source.alias, &pair.rules).await?
+        {
+            board.track(&partition, |track| track.position = Some(position));
+        }
+        for (partition, anchors) in anchors(pair).await? {
+            board.track(&partition, |track| track.anchors = anchors);
+        }
+        Ok(Self {
+            source_alias: Arc::clone(&pair.source.alias),
+            positions: Pen::new(&pair.target, &own.positions)?,
+            syncs: own.has_syncs.then(|| Pen::new(side, &name)).transpose()?,
+        })
+    }
+
+    /// Writes what has changed.
+    pub(crate) async fn write(&self, board: &Board) {
+        let changes = board.take_changes();
+        let positions = async {
+            let entries = changes.positions.iter();
+            let entries = entries.map(|(key, it)| it.encode(&self.source_alias, key));
+            let written = self.positions.write(entries.collect()).await;
+            if board.on_outcome("writing positions", written).is_none() {
+                board.on_unwritten(changes.positions.iter().map(|(partition, _)| partition));
+            }
+        };
+        let syncs = async {
+            if let Some(pen) = self.syncs.as_ref().filter(|_| !changes.syncs.is_empty()) {
+                let entries = changes.syncs.iter().map(OffsetSync::encode);
+                board.on_outcome("writing offset syncs", pen.write(entries.collect()).await);
+            }
+        };
+        tokio::join!(positions, syncs);
+    }
+}

@@ -1,0 +1,40 @@
+//! Copies topics, their settings, rules of access and the offsets of groups from one cluster to another. It is a Kafka
+//! client of both, so either may be Apache Kafka, and it keeps its state in the topics of MirrorMaker 2.
+//!
+//! ```text
+//! settings ─▶ flow ─┬─ topics    what is copied; makes it in the target
+//!                   ├─ copy      batches, as they are, each record once
+//!                   ├─ journal   how far, in mm2-offsets and mm2-offset-syncs
+//!                   └─ groups    offsets, translated: checkpoints
+//! status, verify, failover       read the same topics, beside a flow or without one
+//! migrate                        one flow that keeps all names, and its end
+//! ```
+//!
+//! Upstream offsets are those of the source, downstream offsets those of the target.
+
+mod acls;
+mod anchors;
+mod board;
+mod compare;
+mod copy;
+mod error;
+pub mod failover;
+pub mod flow;
+mod formats;
+mod groups;
+mod journal;
+pub mod migrate;
+mod pair;
+mod records;
+pub mod settings;
+pub mod status;
+mod stretch;
+#[cfg(test)]
+mod testing;
+pub mod topics;
+mod translate;
+pub mod verify;
+
+pub use board::{Listener, Note};
+pub use error::{Error, Result};
+pub use pair::{Pair, Side};

@@ -1,0 +1,176 @@
+//! What a migration would move, what it would leave behind, and what stands in its way. Nothing is changed.
+
+use std::collections::BTreeSet;
+
+use client::IsolationLevel;
+use client::admin::GroupType;
+use types::TopicPartition;
+
+use super::Migration;
+use crate::copy::Family;
+use crate::records::Batches as _;
+use crate::stretch::Stretch;
+use crate::topics::{self, PlannedTopic};
+use crate::{Result, acls, groups, journal};
+
+/// The result of looking at both clusters.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The topics, by name.
+    pub topics: Vec<PlannedTopic>,
+    /// The groups with offsets in them, and whether each has members now.
+    pub groups: Vec<(String, bool)>,
+    /// Rules of access.
+    pub acl_count: usize,
+    /// Limits of quotas.
+    pub quota_count: usize,
+    /// What does not move, or moves changed.
+    pub remarks: Vec<String>,
+    /// Why the migration cannot run.
+    pub obstacles: Vec<String>,
+}
+
+impl Migration {
+    /// Looks at both clusters.
+    ///
+    /// # Errors
+    /// A cluster cannot be reached, or does not tell.
+    pub async fn plan(&self) -> Result<Plan> {
+        let (groups, quotas) = (self.groups().await?, self.quotas().await?);
+        let mut plan = Plan {
+            topics: topics::plan(&self.pair).await?,
+            groups: groups
+                .into_iter()
+                .map(|it| (it.name, it.has_members))
+                .collect(),
+            acl_count: 0,
+            quota_count: quotas.quotas.iter().count(),
+            remarks: Vec::new(),
+            obstacles: Vec::new(),
+        };
+        if quotas.unknown_count > 0 {
+            plan.remarks.push(format!(
+                "quotas of unknown kinds stay behind: {}",
+                quotas.unknown_count
+            ));
+        }
+        match self.is_done().await? {
+            true => plan
+                .obstacles
+                .push("the cut-over is done already".to_owned()),
+            false => self.check_topics(&mut plan).await?,
+        }
+        self.check_acls(&mut plan).await?;
+        self.check_the_rest(&mut plan).await?;
+        Ok(plan)
+    }
+
+    async fn check_topics(&self, plan: &mut Plan) -> Result<()> {
+        let pair = &self.pair;
+        let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+        for topic in &plan.topics {
+            let name = &topic.name;
+            plan.obstacles
+                .extend(topic.obstacle.as_ref().map(|why| format!("{name}: {why}")));
+            if topic.existing_count > topic.partition_count {
+                plan.obstacles.push(format!(
+                    "{name} has {} partitions in the target and {} in the source, so keys would go elsewhere; delete \
+                     it in the target",
+                    topic.existing_count, topic.partition_count
+                ));
+            }
+            for index in (0..).take(topic.existing_count) {
+                let partition = TopicPartition::new(name.as_str(), index);
+                if !positions.contains_key(&partition) && self.has_other_records(&partition).await?
+                {
+                    plan.obstacles.push(format!(
+                        "{name} has records in the target; delete it there, or leave it out"
+                    ));
+                    break;
+                }
+            }
+            if !topic.refused_keys.is_empty() {
+                plan.remarks.push(format!(
+                    "{name} moves without {}",
+                    topic.refused_keys.join(", ")
+                ));
+            }
+        }
+        let has_fewer = |it: &&PlannedTopic| {
+            usize::try_from(it.replication_factor).is_ok_and(|n| n < it.source_replica_count)
+        };
+        if let count @ 1.. = plan.topics.iter().filter(has_fewer).count() {
+            plan.remarks.push(format!(
+                "topics with fewer replicas than in the source: {count}"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Whether a partition of the target begins with records that this migration has not written.
+    async fn has_other_records(&self, partition: &TopicPartition) -> Result<bool> {
+        let (target, all) = (&self.pair.target, IsolationLevel::ReadUncommitted);
+        let bounds = target.bounds(partition, all).await?;
+        let first = Stretch::new(target, partition, bounds, all)
+            .next_batch()
+            .await?;
+        let family = Family::of(&self.pair.source.alias);
+        Ok(first.is_some_and(|batch| !family.has(batch.header.producer_id)))
+    }
+
+    async fn check_acls(&self, plan: &mut Plan) -> Result<()> {
+        if !self.copies_acls {
+            plan.remarks.push("rules of access stay behind".to_owned());
+            return Ok(());
+        }
+        let listing = acls::list(&self.pair.source).await?.unwrap_or_default();
+        plan.acl_count = listing.acls.len();
+        if listing.unknown_count > 0 {
+            let count = listing.unknown_count;
+            plan.obstacles.push(format!(
+                "rules of access that cannot be read: {count}; or add --without-acls"
+            ));
+        }
+        if plan.acl_count > 0 && acls::list(&self.pair.target).await?.is_none() {
+            plan.obstacles.push(
+                "the source has rules of access and the target has no authorizer; set authorizer.class.name there, or \
+                 add --without-acls"
+                    .to_owned(),
+            );
+        }
+        Ok(())
+    }
+
+    /// What Kafka's protocol does not hand out.
+    async fn check_the_rest(&self, plan: &mut Plan) -> Result<()> {
+        let users = async |side: &crate::Side| {
+            // A cluster without SCRAM may refuse the question.
+            let described = side.admin.describe_users(None).await.unwrap_or_default();
+            let names = described.into_iter().map(|(name, _logins)| name);
+            names.collect::<BTreeSet<String>>()
+        };
+        let (here, there) = (
+            users(&self.pair.source).await,
+            users(&self.pair.target).await,
+        );
+        let missing: Vec<&str> = here.difference(&there).map(String::as_str).collect();
+        if !missing.is_empty() {
+            let names = missing.join(", ");
+            plan.remarks.push(format!(
+                "passwords cannot be read; run `kcli user create` for: {names}"
+            ));
+        }
+        let listed = groups::list(&self.pair.source).await?;
+        let of_type = |wanted| listed.iter().filter(|it| it.group_type == wanted).count();
+        if let count @ 1.. = of_type(GroupType::Share) {
+            plan.remarks
+                .push(format!("share groups stay behind: {count}"));
+        }
+        if let count @ 1.. = of_type(GroupType::Streams) {
+            plan.remarks.push(format!(
+                "groups of Kafka Streams that need group.protocol=classic from now on: {count}"
+            ));
+        }
+        Ok(())
+    }
+}

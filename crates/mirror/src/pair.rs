@@ -1,0 +1,156 @@
+//! The two clusters of a flow, connected.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use client::metadata::Topic;
+use client::{Admin, Client, IsolationLevel, OffsetSpec};
+use types::{ErrorCode, Offset, TopicPartition};
+
+use crate::settings::{Flow, Rules, Site};
+use crate::{Error, Result};
+
+/// A cluster under its alias. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Side {
+    /// Its name in messages and in the names of topics.
+    pub alias: Arc<str>,
+    pub(crate) admin: Admin,
+}
+
+impl Side {
+    /// Connects to a cluster of a file.
+    ///
+    /// # Errors
+    /// No broker can be reached, or the login is refused.
+    pub async fn connect(site: &Site) -> Result<Self> {
+        let connected = Client::connect_with(site.config.clone(), &site.security).await;
+        let client = connected.map_err(|error| of_cluster(&site.alias, error))?;
+        Ok(Self::new(&site.alias, client))
+    }
+
+    pub(crate) fn new(alias: &str, client: Client) -> Self {
+        let (alias, admin) = (alias.into(), Admin::new(client));
+        Self { alias, admin }
+    }
+
+    pub(crate) fn client(&self) -> &Client {
+        self.admin.client()
+    }
+
+    /// Adds the alias to an error of this cluster.
+    pub(crate) fn blame(&self) -> impl Fn(client::Error) -> Error + Copy + use<'_> {
+        |error| of_cluster(&self.alias, error)
+    }
+
+    /// The same cluster over connections of its own, for requests that wait.
+    pub(crate) async fn again(&self) -> Result<Self> {
+        let client = self.client().connect_again().await;
+        Ok(Self::new(&self.alias, client.map_err(self.blame())?))
+    }
+
+    /// The topic as a broker describes it now; `None` if it does not exist.
+    pub(crate) async fn topic(&self, name: &str) -> Result<Option<Arc<Topic>>> {
+        match self.client().fresh_topic(name).await {
+            Ok(topic) => Ok(Some(topic)),
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
+            Err(error) => Err(self.blame()(error)),
+        }
+    }
+
+    /// The same offset of many partitions.
+    pub(crate) async fn offsets(
+        &self,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+        isolation_level: IsolationLevel,
+    ) -> Result<BTreeMap<TopicPartition, Result<Offset>>> {
+        let asked: Vec<_> = partitions.iter().map(|it| (it.clone(), spec)).collect();
+        let found = self.admin.list_offsets(&asked, isolation_level).await;
+        let found = found.map_err(self.blame())?.into_iter();
+        let offset = |found: client::Result<client::admin::FoundOffset>| {
+            found.map(|it| it.offset).map_err(self.blame())
+        };
+        Ok(found.map(|(key, found)| (key, offset(found))).collect())
+    }
+
+    /// From the log start offset to the high watermark, or to the last stable offset.
+    pub(crate) async fn bounds(
+        &self,
+        partition: &TopicPartition,
+        isolation_level: IsolationLevel,
+    ) -> Result<Range<Offset>> {
+        let one = async |spec| {
+            let asked = std::slice::from_ref(partition);
+            let mut found = self.offsets(asked, spec, isolation_level).await?;
+            let unanswered = || Error::State(format!("{}: no offset of {partition}", self.alias));
+            found.remove(partition).ok_or_else(unanswered)?
+        };
+        Ok(one(OffsetSpec::Earliest).await?..one(OffsetSpec::Latest).await?)
+    }
+
+    /// The number of brokers, with those that are down if the cluster tells them.
+    pub(crate) async fn broker_count(&self) -> Result<i16> {
+        let cluster = self.admin.describe_cluster().await.map_err(self.blame())?;
+        Ok(i16::try_from(cluster.brokers.len()).unwrap_or(i16::MAX))
+    }
+}
+
+fn of_cluster(alias: &Arc<str>, error: client::Error) -> Error {
+    let (alias, error) = (Arc::clone(alias), Box::new(error));
+    Error::Cluster { alias, error }
+}
+
+/// A flow with both of its clusters. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Pair {
+    pub(crate) source: Side,
+    pub(crate) target: Side,
+    pub(crate) rules: Arc<Rules>,
+}
+
+impl Pair {
+    /// Connects to both clusters.
+    ///
+    /// # Errors
+    /// One cannot be reached, or refuses the login.
+    pub async fn connect(flow: &Flow) -> Result<Self> {
+        let source = Side::connect(&flow.source).await?;
+        Ok(Self::of(flow, source, Side::connect(&flow.target).await?))
+    }
+
+    pub(crate) fn of(flow: &Flow, source: Side, target: Side) -> Self {
+        let rules = Arc::clone(&flow.rules);
+        Self {
+            source,
+            target,
+            rules,
+        }
+    }
+
+    /// The name of a topic's copy.
+    pub(crate) fn remote_name(&self, topic: &str) -> String {
+        self.rules.naming.remote(&self.source.alias, topic)
+    }
+
+    /// The copy of a partition.
+    pub(crate) fn remote(&self, partition: &TopicPartition) -> TopicPartition {
+        TopicPartition::new(self.remote_name(&partition.topic), partition.partition)
+    }
+
+    /// The cluster with the offset syncs, and their topic.
+    pub(crate) fn offset_syncs(&self) -> (&Side, String) {
+        let (side, other) = match self.rules.own_topics.are_syncs_in_target {
+            true => (&self.target, &self.source),
+            false => (&self.source, &self.target),
+        };
+        (side, self.rules.naming.offset_syncs(&other.alias))
+    }
+}
+
+/// All partitions of a topic.
+pub(crate) fn partitions_of(topic: &Topic) -> impl Iterator<Item = TopicPartition> + use<'_> {
+    let partitions = topic.partitions.iter();
+    partitions.map(|it| TopicPartition::new(Arc::clone(&topic.name), it.index))
+}

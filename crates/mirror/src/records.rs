@@ -1,0 +1,135 @@
+//! The records of a stretch of a log, one by one.
+
+use std::ops::Range;
+
+use protocol::records::{Batch, BatchHeader, NO_TIMESTAMP, Record, RecordIter, TimestampType};
+use types::{Offset, TimestampMs};
+
+use crate::{Error, Result};
+
+/// The largest size to which a batch may decompress, as for consumers.
+const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
+
+/// Batches with records for applications, in the order of a log: from a broker, or from memory.
+pub(crate) trait Batches: Send {
+    /// The next batch; `None` at the end.
+    fn next_batch(&mut self) -> impl Future<Output = Result<Option<Batch>>> + Send;
+}
+
+impl Batches for std::vec::IntoIter<Batch> {
+    async fn next_batch(&mut self) -> Result<Option<Batch>> {
+        Ok(self.next())
+    }
+}
+
+/// A record with its place and its time.
+#[derive(Clone, Debug)]
+pub(crate) struct Item {
+    pub(crate) offset: Offset,
+    pub(crate) timestamp_ms: TimestampMs,
+    /// Whether the time is that of the broker.
+    pub(crate) is_stamped: bool,
+    pub(crate) record: Record,
+}
+
+impl Item {
+    fn of(header: &BatchHeader, record: Record) -> Self {
+        Self {
+            offset: header.offset_at(record.offset_delta),
+            timestamp_ms: header.timestamp_at(record.timestamp_delta),
+            is_stamped: header.timestamp_type() == TimestampType::LogAppendTime,
+            record,
+        }
+    }
+
+    /// Whether this record of the target says the same as one of the source. MirrorMaker 2 gives records without a time
+    /// its own.
+    pub(crate) fn is_copy_of(&self, original: &Self) -> bool {
+        let has_other_time = self.is_stamped || original.timestamp_ms == NO_TIMESTAMP;
+        (has_other_time || self.timestamp_ms == original.timestamp_ms)
+            && self.record.value == original.record.value
+            && self.record.key == original.record.key
+            && self.record.headers == original.record.headers
+    }
+}
+
+/// The records of one batch.
+#[derive(Debug)]
+pub(crate) struct Items {
+    header: BatchHeader,
+    records: RecordIter,
+}
+
+impl Items {
+    /// Verifies the checksum, and decompresses.
+    pub(crate) fn of(batch: &Batch) -> Result<Self> {
+        let header = batch.header;
+        let records = batch.check_crc();
+        let records = records.and_then(|()| batch.records(DECOMPRESSED_BYTES_MAX));
+        let records = records.map_err(|error| Error::batch(header.base_offset, &error))?;
+        Ok(Self { header, records })
+    }
+}
+
+impl Iterator for Items {
+    type Item = Result<Item>;
+
+    fn next(&mut self) -> Option<Result<Item>> {
+        Some(match self.records.next()? {
+            Ok(record) => Ok(Item::of(&self.header, record)),
+            Err(error) => Err(Error::batch(self.header.base_offset, &error)),
+        })
+    }
+}
+
+/// The records of batches, as far as they lie within some offsets.
+#[derive(Debug)]
+pub(crate) struct Records<B> {
+    batches: B,
+    offsets: Range<Offset>,
+    current: Option<Items>,
+}
+
+impl<B: Batches> Records<B> {
+    pub(crate) const fn new(batches: B, offsets: Range<Offset>) -> Self {
+        Self {
+            batches,
+            offsets,
+            current: None,
+        }
+    }
+
+    /// The next record; `None` at the end.
+    pub(crate) async fn next(&mut self) -> Result<Option<Item>> {
+        loop {
+            for item in self.current.iter_mut().flatten() {
+                let item = item?;
+                if self.offsets.contains(&item.offset) {
+                    return Ok(Some(item));
+                }
+            }
+            match self.batches.next_batch().await? {
+                Some(batch) => self.current = Some(Items::of(&batch)?),
+                None => return Ok(None),
+            }
+        }
+    }
+
+    /// Passes over this many records, or all that are left. Returns their number.
+    pub(crate) async fn skip(&mut self, count: u64) -> Result<u64> {
+        let mut skipped = 0;
+        while skipped < count && self.next().await?.is_some() {
+            skipped += 1;
+        }
+        Ok(skipped)
+    }
+
+    /// Reads to the end, and returns how many records were left.
+    pub(crate) async fn count(&mut self) -> Result<u64> {
+        self.skip(u64::MAX).await
+    }
+
+    pub(crate) fn into_batches(self) -> B {
+        self.batches
+    }
+}

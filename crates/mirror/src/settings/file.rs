@@ -1,0 +1,286 @@
+//! Reads a file of MirrorMaker 2.
+//!
+//! ```text
+//! clusters = A, B
+//! A.bootstrap.servers = a:9092     keys of a cluster; without the alias they hold for all
+//! B.bootstrap.servers = b:9092
+//! A->B.enabled = true              keys of a flow; without the arrow they hold for all
+//! ```
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{Address, Config, IsolationLevel, Security};
+use config::Properties;
+
+use super::names::{Naming, Renamed};
+pub use super::reader::Wrong;
+use super::reader::{Reader, Scope};
+use super::{Choice, Flow, OwnTopics, Purpose, Rules, Site};
+
+const PACKAGE: &str = "org.apache.kafka.connect.mirror.";
+const FILTERS: [(&str, &str); 3] = [
+    ("topic.filter.class", "DefaultTopicFilter"),
+    ("group.filter.class", "DefaultGroupFilter"),
+    (
+        "config.property.filter.class",
+        "DefaultConfigPropertyFilter",
+    ),
+];
+const TOPICS_EXCLUDED: &str = r"mm2.*\.internal, .*\.replica, __.*";
+const GROUPS_EXCLUDED: &str = "console-consumer-.*, connect-.*, __.*";
+const CONFIGS_EXCLUDED: &str =
+    r"message\.timestamp\.type, unclean\.leader\.election\.enable, min\.insync\.replicas";
+/// There is a flow for each pair of clusters: 240 with these.
+const CLUSTERS_MAX: usize = 16;
+/// Half of Kafka's default. Partitions stand still this long when a broker goes silent.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The flows of a file.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// One from each cluster to each other one, enabled or not.
+    pub flows: Vec<Flow>,
+    /// A line for each key that has no effect.
+    pub notes: Vec<String>,
+}
+
+impl Settings {
+    /// Reads and checks all keys.
+    ///
+    /// # Errors
+    /// The first key that is missing or wrong.
+    pub(super) fn read(properties: &Properties) -> Result<Self, Wrong> {
+        let reader = Reader::new(properties);
+        let aliases = reader.under(vec![String::new()]).get("clusters", aliases)?;
+        let missing = || Wrong::new("clusters", "is missing; name the clusters: clusters = A, B");
+        let aliases = aliases.ok_or_else(missing)?;
+        let mut flows = Vec::new();
+        for source in &aliases {
+            for target in aliases.iter().filter(|target| *target != source) {
+                flows.push(flow(&reader, source, target)?);
+            }
+        }
+        let notes = notes(&reader, &aliases)?;
+        refuse_circles(&flows)?;
+        if !flows.iter().any(|flow| flow.is_enabled) {
+            let key = format!("{}->{}.enabled", aliases[0], aliases[1]);
+            return Err(Wrong::new(&key, "no flow is enabled; set one to true"));
+        }
+        Ok(Self { flows, notes })
+    }
+}
+
+fn aliases(text: &str) -> Result<Vec<String>, String> {
+    let mut aliases: Vec<String> = Vec::new();
+    for alias in config::items(text).filter(|alias| !alias.is_empty()) {
+        if !is_fit_for_topics(alias) {
+            return Err(format!(
+                "`{alias}` becomes part of the names of topics; use letters, digits, - and _"
+            ));
+        }
+        if !aliases.iter().any(|known| known == alias) {
+            aliases.push(alias.to_owned());
+        }
+        if aliases.len() > CLUSTERS_MAX {
+            return Err(format!(
+                "more than {CLUSTERS_MAX} clusters; use several files"
+            ));
+        }
+    }
+    match aliases.len() {
+        0 | 1 => Err("a mirror needs two clusters: clusters = A, B".to_owned()),
+        _ => Ok(aliases),
+    }
+}
+
+fn is_fit_for_topics(text: &str) -> bool {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    text.chars().all(is_legal)
+}
+
+fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> {
+    let name = format!("{source}->{target}");
+    let keys = reader.under(vec![format!("{name}."), String::new()]);
+    let of_consumer = reader.under(vec![
+        format!("{name}.source.consumer."),
+        format!("{name}.consumer."),
+        format!("{source}.consumer."),
+        "consumer.".to_owned(),
+    ]);
+    let of_worker = reader.under(vec![String::new(), format!("{target}.")]);
+    let mut own_topics = own_topics(&keys, &of_worker, source)?;
+    let group = reader.under(vec![format!("{target}.")]).text("group.id")?;
+    own_topics.group = group.unwrap_or(own_topics.group);
+    let levels = ["read_uncommitted", "read_committed"];
+    let rules = Rules {
+        purpose: Purpose::Mirror,
+        naming: naming(&keys, [source, target])?,
+        topics: choice(&keys, "topics", TOPICS_EXCLUDED)?,
+        groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
+        configs_excluded: keys.patterns("config.properties.exclude", CONFIGS_EXCLUDED)?,
+        copies_defaults: keys.either("use.defaults.from", ["target", "source"], false)?,
+        copies_heartbeats: keys.switch("heartbeats.replication.enabled", true)?,
+        isolation_level: match of_consumer.either("isolation.level", levels, true)? {
+            true => IsolationLevel::ReadCommitted,
+            false => IsolationLevel::ReadUncommitted,
+        },
+        replication_factor: keys.factor("replication.factor")?,
+        own_topics,
+        refresh_topics: keys.interval("refresh.topics", (true, 5))?,
+        sync_configs: keys.interval("sync.topic.configs", (true, 30))?,
+        sync_acls: keys.interval("sync.topic.acls", (true, 30))?,
+        emit_heartbeats: keys.interval("emit.heartbeats", (true, 1))?,
+        emit_checkpoints: keys.interval("emit.checkpoints", (true, 5))?,
+        sync_group_offsets: keys.interval("sync.group.offsets", (false, 5))?,
+    };
+    for (key, built_in) in FILTERS {
+        keys.get(key, |text| class(text, &[built_in]))?;
+    }
+    Ok(Flow {
+        source: site(reader, source, &name)?,
+        target: site(reader, target, &name)?,
+        is_enabled: keys.switch("enabled", false)?,
+        rules: Arc::new(rules),
+    })
+}
+
+fn own_topics(keys: &Scope<'_>, of_worker: &Scope<'_>, source: &str) -> Result<OwnTopics, Wrong> {
+    let usual = OwnTopics::of(source);
+    let positions = of_worker.text("offset.storage.topic")?;
+    let places = ["source", "target"];
+    Ok(OwnTopics {
+        positions: positions.unwrap_or(usual.positions),
+        group: usual.group,
+        has_syncs: keys.switch("emit.offset-syncs.enabled", true)?,
+        are_syncs_in_target: keys.either("offset-syncs.topic.location", places, false)?,
+        positions_factor: of_worker.factor("offset.storage.replication.factor")?,
+        syncs_factor: keys.factor("offset-syncs.topic.replication.factor")?,
+        checkpoints_factor: keys.factor("checkpoints.topic.replication.factor")?,
+        heartbeats_factor: keys.factor("heartbeats.topic.replication.factor")?,
+    })
+}
+
+fn choice(keys: &Scope<'_>, name: &str, excluded: &str) -> Result<Choice, Wrong> {
+    // Before Kafka 4.0 a file could say `blacklist`. Ignoring it would copy what must stay where it is.
+    let formerly = keys.patterns(&format!("{name}.blacklist"), excluded)?;
+    let given = keys.get(&format!("{name}.exclude"), super::Patterns::parse)?;
+    Ok(Choice {
+        included: keys.patterns(name, ".*")?,
+        excluded: given.unwrap_or(formerly),
+    })
+}
+
+fn naming(keys: &Scope<'_>, aliases: [&str; 2]) -> Result<Naming, Wrong> {
+    const SEPARATOR: &str = "replication.policy.separator";
+    let policies = ["DefaultReplicationPolicy", "IdentityReplicationPolicy"];
+    let policy = keys.get("replication.policy.class", |text| class(text, &policies))?;
+    let separator = keys.text(SEPARATOR)?.unwrap_or_else(|| ".".to_owned());
+    if !is_fit_for_topics(&separator) {
+        return Err(Wrong::new(SEPARATOR, "names of topics allow . - and _"));
+    }
+    if let Some(alias) = aliases.iter().find(|alias| alias.contains(&separator)) {
+        let reason = format!(
+            "`{alias}` contains the separator `{separator}`, so copies would be copied back for ever"
+        );
+        return Err(Wrong::new("clusters", reason));
+    }
+    let is_everywhere = keys.switch("replication.policy.internal.topic.separator.enabled", true)?;
+    Ok(Naming {
+        renamed: match policy {
+            Some(1) => Renamed::Heartbeats,
+            _ => Renamed::All,
+        },
+        internal_separator: if is_everywhere { &separator } else { "." }.to_owned(),
+        separator,
+    })
+}
+
+/// Which of MirrorMaker's own classes is named.
+fn class(text: &str, known: &[&str]) -> Result<usize, String> {
+    let name = text.strip_prefix(PACKAGE).unwrap_or(text);
+    let found = known.iter().position(|it| *it == name);
+    found.ok_or_else(|| {
+        format!(
+            "Java classes cannot be loaded; built in: {}",
+            known.join(", ")
+        )
+    })
+}
+
+fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong> {
+    let roles = ["", "consumer.", "producer.", "admin."];
+    let prefixes = roles.iter().map(|role| format!("{alias}.{role}"));
+    let keys = reader.under(prefixes.chain([String::new()]).collect());
+    let bootstrap = keys.get("bootstrap.servers", |text| {
+        Address::parse_list(text).map_err(|error| error.to_string())
+    })?;
+    let key = format!("{alias}.bootstrap.servers");
+    let missing = || Wrong::new(&key, "is missing; write host:port, with commas between");
+    let mut settings = client::Settings::new(bootstrap.ok_or_else(missing)?);
+    settings.client = Config {
+        client_id: flow_name.to_owned(),
+        request_timeout: REQUEST_TIMEOUT,
+        api_timeout: 2 * REQUEST_TIMEOUT,
+        ..settings.client
+    };
+    for key in ["client.id", "request.timeout.ms", "default.api.timeout.ms"] {
+        keys.get(key, |text| {
+            settings.set(key, text).map_err(|it| it.to_string())
+        })?;
+    }
+    let mut security = Security::default();
+    for key in Security::KEYS {
+        keys.get(key, |text| {
+            security.set(key, text).map_err(|it| it.to_string())
+        })?;
+    }
+    Ok(Site {
+        alias: alias.into(),
+        config: settings.client,
+        security,
+    })
+}
+
+/// A line for each key that was not read. The key of a flow between unknown clusters is an error: without it, other
+/// topics would be copied than were meant.
+fn notes(reader: &Reader<'_>, aliases: &[String]) -> Result<Vec<String>, Wrong> {
+    let mut notes = Vec::new();
+    for (key, meant) in reader.unread() {
+        let is_known = |alias: &str| aliases.iter().any(|known| known == alias);
+        let flow = key.split('.').next().and_then(|it| it.split_once("->"));
+        let is_of_flow = flow.is_some_and(|(from, to)| is_known(from) && is_known(to));
+        if (flow.is_some() && !is_of_flow) || is_known(key) {
+            let reason = format!(
+                "no flow between two of `clusters = {}`; write {}->{}.KEY, without blanks",
+                aliases.join(", "),
+                aliases[0],
+                aliases[1]
+            );
+            return Err(Wrong::new(key, reason));
+        }
+        notes.extend(match meant {
+            _ if key.starts_with("config.providers") => None,
+            Some(meant) => Some(format!("{key} has no effect; is {meant} meant?")),
+            None => Some(format!("{key} has no effect")),
+        });
+    }
+    Ok(notes)
+}
+
+/// Topics that keep their names must not be copied in both directions: nothing would tell a copy from an original.
+fn refuse_circles(flows: &[Flow]) -> Result<(), Wrong> {
+    let is_plain = |flow: &&Flow| flow.is_enabled && flow.rules.naming.renamed != Renamed::All;
+    for there in flows.iter().filter(is_plain) {
+        let is_back = |back: &Flow| {
+            (&back.source.alias, &back.target.alias) == (&there.target.alias, &there.source.alias)
+                && back.rules.topics == there.rules.topics
+        };
+        if flows.iter().filter(is_plain).any(is_back) {
+            let reason = "the same topics keep their names in both directions, and would be copied back and forth \
+                          for ever; give each direction its own `topics`";
+            return Err(Wrong::new(&format!("{}.enabled", there.name()), reason));
+        }
+    }
+    Ok(())
+}

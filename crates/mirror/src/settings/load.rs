@@ -1,0 +1,83 @@
+//! Where the keys come from: a file of MirrorMaker 2, or `raudal.mirror.*` in a node's configuration.
+
+use std::path::Path;
+
+use config::Properties;
+use config::providers::{self, System};
+use config::server::MIRROR_PREFIX;
+
+use super::{Settings, Wrong};
+
+/// After the prefix: a file of MirrorMaker 2, whose keys count where the node's configuration has none.
+const FILE: &str = "file";
+
+impl Settings {
+    /// Reads a file of MirrorMaker 2, or the configuration of a node that has keys of a mirror.
+    ///
+    /// # Errors
+    /// The file cannot be read, or a key is missing or wrong.
+    pub fn of_file(path: &Path, system: &dyn System) -> Result<Self, Wrong> {
+        let properties = read(path, system)?;
+        match Self::of_node(&properties, system)? {
+            Some(settings) => Ok(settings),
+            None => Self::resolved(&properties),
+        }
+    }
+
+    /// The mirror of a node; `None` if no key begins with `raudal.mirror.`.
+    ///
+    /// # Errors
+    /// A key is missing or wrong.
+    pub fn of_node(properties: &Properties, system: &dyn System) -> Result<Option<Self>, Wrong> {
+        let own = properties.iter();
+        let own = own.filter_map(|(key, value)| Some((key.strip_prefix(MIRROR_PREFIX)?, value)));
+        let own: Vec<(&str, &str)> = own.collect();
+        if own.is_empty() {
+            return Ok(None);
+        }
+        let file = own.iter().find(|(key, _)| *key == FILE);
+        let mut keys = match file {
+            Some((_, path)) => read(Path::new(path.trim()), system)?,
+            None => Properties::new(),
+        };
+        for (key, value) in own.iter().filter(|(key, _)| *key != FILE) {
+            keys.set(*key, *value);
+        }
+        let with_prefix = |wrong: Wrong| match file {
+            Some((_, path)) if own.iter().all(|(key, _)| *key != wrong.key) => {
+                Wrong::new(&format!("{}: {}", path.trim(), wrong.key), wrong.reason)
+            }
+            _ => Wrong::new(&format!("{MIRROR_PREFIX}{}", wrong.key), wrong.reason),
+        };
+        Self::resolved(&keys).map(Some).map_err(with_prefix)
+    }
+
+    /// A placeholder that is left would be sent as a password.
+    fn resolved(properties: &Properties) -> Result<Self, Wrong> {
+        let has_placeholder = |value: &str| {
+            let after = value
+                .split_once("${")
+                .and_then(|(_, rest)| rest.split_once('}'));
+            after.is_some_and(|(inside, _)| inside.contains(':'))
+        };
+        match properties.iter().find(|(_, value)| has_placeholder(value)) {
+            Some((key, _)) => Err(Wrong::new(
+                key,
+                "a placeholder in it stands for nothing; correct it, or what config.providers says",
+            )),
+            None => Self::read(properties),
+        }
+    }
+}
+
+fn read(path: &Path, system: &dyn System) -> Result<Properties, Wrong> {
+    let wrong = |reason: String| Wrong::new(&path.display().to_string(), reason);
+    let bytes = system
+        .file(path)
+        .map_err(|why| wrong(format!("cannot be read: {why}")))?;
+    let text = config::text::decode(&bytes).map_err(|error| wrong(error.to_string()))?;
+    let mut properties = Properties::parse(&text).map_err(|error| wrong(error.to_string()))?;
+    let resolved = providers::resolve(&mut properties, system);
+    resolved.map_err(|problems| wrong(problems.to_string()))?;
+    Ok(properties)
+}

@@ -1,0 +1,112 @@
+//! What is mirrored from where to where, in the keys of MirrorMaker 2.
+
+mod file;
+mod load;
+pub(crate) mod names;
+mod patterns;
+mod reader;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{Config, IsolationLevel, Security};
+
+pub use file::{Settings, Wrong};
+use names::Naming;
+pub use patterns::{Choice, Patterns};
+
+/// How to reach a cluster.
+#[derive(Clone, Debug)]
+pub struct Site {
+    /// Its name in the file, and before the names of copies of its topics.
+    pub alias: Arc<str>,
+    /// Where it is.
+    pub config: Config,
+    /// How connections are secured.
+    pub security: Security,
+}
+
+/// One direction between two clusters.
+#[derive(Clone, Debug)]
+pub struct Flow {
+    /// The cluster that is read.
+    pub source: Site,
+    /// The cluster that is written to.
+    pub target: Site,
+    /// `enabled`. Without it the flow only writes heartbeats.
+    pub is_enabled: bool,
+    pub(crate) rules: Arc<Rules>,
+}
+
+impl Flow {
+    /// `A->B`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("{}->{}", self.source.alias, self.target.alias)
+    }
+}
+
+/// What a flow copies, and how often it looks. An interval of `None` means never, or only at the start for topics.
+#[derive(Clone, Debug)]
+pub(crate) struct Rules {
+    pub(crate) purpose: Purpose,
+    pub(crate) naming: Naming,
+    pub(crate) topics: Choice,
+    pub(crate) groups: Choice,
+    pub(crate) configs_excluded: Patterns,
+    /// `use.defaults.from=source`.
+    pub(crate) copies_defaults: bool,
+    pub(crate) copies_heartbeats: bool,
+    pub(crate) isolation_level: IsolationLevel,
+    /// `None`: as many replicas as in the source, as far as the target has brokers.
+    pub(crate) replication_factor: Option<i16>,
+    pub(crate) own_topics: OwnTopics,
+    pub(crate) refresh_topics: Option<Duration>,
+    pub(crate) sync_configs: Option<Duration>,
+    pub(crate) sync_acls: Option<Duration>,
+    pub(crate) emit_heartbeats: Option<Duration>,
+    pub(crate) emit_checkpoints: Option<Duration>,
+    pub(crate) sync_group_offsets: Option<Duration>,
+}
+
+/// Why topics are copied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// Both clusters go on.
+    Mirror,
+    /// The target takes the place of the source.
+    Migration,
+}
+
+/// The topics in which a flow keeps its state. A replication factor of `None` is 3, as far as there are brokers.
+#[derive(Clone, Debug)]
+pub(crate) struct OwnTopics {
+    /// `offset.storage.topic`.
+    pub(crate) positions: String,
+    /// `group.id`: the group in the target whose member runs the flow.
+    pub(crate) group: String,
+    pub(crate) has_syncs: bool,
+    pub(crate) are_syncs_in_target: bool,
+    pub(crate) positions_factor: Option<i16>,
+    pub(crate) syncs_factor: Option<i16>,
+    pub(crate) checkpoints_factor: Option<i16>,
+    pub(crate) heartbeats_factor: Option<i16>,
+}
+
+impl OwnTopics {
+    /// MirrorMaker's defaults for a source.
+    pub(crate) fn of(source_alias: &str) -> Self {
+        Self {
+            positions: format!("mm2-offsets.{source_alias}.internal"),
+            group: format!("{source_alias}-mm2"),
+            has_syncs: true,
+            are_syncs_in_target: false,
+            positions_factor: None,
+            syncs_factor: None,
+            checkpoints_factor: None,
+            heartbeats_factor: None,
+        }
+    }
+}

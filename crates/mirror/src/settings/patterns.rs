@@ -1,0 +1,77 @@
+//! Lists of regular expressions that choose topics, groups and keys.
+
+use regex::Regex;
+
+/// Regular expressions with commas between them, each of which has to match a whole name.
+#[derive(Clone, Debug, Default)]
+pub struct Patterns(Option<Regex>);
+
+impl Patterns {
+    /// Compiles the list. An empty one matches nothing.
+    ///
+    /// # Errors
+    /// What is wrong with an expression.
+    pub fn parse(list: &str) -> Result<Self, String> {
+        let items: Vec<&str> = config::items(list).filter(|it| !it.is_empty()).collect();
+        if items.is_empty() {
+            return Ok(Self(None));
+        }
+        Self::any_of(&items.join("|"))
+    }
+
+    fn any_of(alternatives: &str) -> Result<Self, String> {
+        let compiled = Regex::new(&format!("^(?s:{alternatives})$"));
+        compiled.map(|it| Self(Some(it))).map_err(|error| {
+            let text = error.to_string();
+            let reason = text.lines().last().unwrap_or_default();
+            let reason = reason.trim_start_matches("error: ");
+            format!("no regular expression: {reason}; all names are `.*`")
+        })
+    }
+
+    pub(crate) fn matches(&self, name: &str) -> bool {
+        self.0.as_ref().is_some_and(|regex| regex.is_match(name))
+    }
+}
+
+impl PartialEq for Patterns {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.as_ref().map(Regex::as_str) == other.0.as_ref().map(Regex::as_str)
+    }
+}
+
+/// Names that match one list and not the other.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Choice {
+    /// What is chosen.
+    pub included: Patterns,
+    /// What is left out of that.
+    pub excluded: Patterns,
+}
+
+impl Choice {
+    /// Every name.
+    #[must_use]
+    pub fn all() -> Self {
+        Self {
+            included: Patterns::parse(".*").unwrap_or_default(),
+            excluded: Patterns::default(),
+        }
+    }
+
+    /// Exactly these names, whatever characters they have.
+    ///
+    /// # Errors
+    /// They are too many for one regular expression.
+    pub fn of_names(names: &[String]) -> Result<Self, String> {
+        let escaped: Vec<String> = names.iter().map(|name| regex::escape(name)).collect();
+        Ok(Self {
+            included: Patterns::any_of(&escaped.join("|"))?,
+            excluded: Patterns::default(),
+        })
+    }
+
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.included.matches(name) && !self.excluded.matches(name)
+    }
+}

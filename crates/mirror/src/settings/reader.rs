@@ -1,0 +1,150 @@
+//! Looks keys up under several prefixes, and notes which were asked for.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use config::Properties;
+
+use super::patterns::Patterns;
+
+/// The longest interval, a year: it is added to the time of a clock.
+const SECONDS_MAX: u64 = 365 * 24 * 3600;
+/// Up to this many letters of a key count as mistyped.
+const TYPOS_MAX: usize = 2;
+
+/// A key whose value cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {reason}")]
+pub struct Wrong {
+    /// The key, as it stands in the file.
+    pub key: String,
+    /// What is wrong, and what would be right.
+    pub reason: String,
+}
+
+impl Wrong {
+    pub(super) fn new(key: &str, reason: impl Into<String>) -> Self {
+        let (key, reason) = (key.to_owned(), reason.into());
+        Self { key, reason }
+    }
+}
+
+/// A file, and the keys that were asked for.
+pub(super) struct Reader<'a> {
+    properties: &'a Properties,
+    asked: RefCell<BTreeSet<String>>,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(properties: &'a Properties) -> Self {
+        let asked = RefCell::default();
+        Self { properties, asked }
+    }
+
+    /// The keys with these prefixes, of which the first counts most.
+    pub(super) const fn under(&self, prefixes: Vec<String>) -> Scope<'_> {
+        Scope {
+            reader: self,
+            prefixes,
+        }
+    }
+
+    /// The keys of the file that were never asked for, each with one that was, if that is nearly the same.
+    pub(super) fn unread(&self) -> Vec<(&'a str, Option<String>)> {
+        let asked = self.asked.borrow();
+        let meant = |key: &str| {
+            let similar = asked
+                .iter()
+                .filter(|it| it.len().abs_diff(key.len()) <= TYPOS_MAX);
+            let distances = similar.map(|it| (strsim::damerau_levenshtein(key, it), it));
+            let nearest = distances.min().filter(|(typos, _)| *typos <= TYPOS_MAX);
+            nearest.map(|(_, it)| it.clone())
+        };
+        let keys = self.properties.iter().map(|(key, _)| key);
+        let unread = keys.filter(|key| !asked.contains(*key));
+        unread.map(|key| (key, meant(key))).collect()
+    }
+}
+
+/// The keys of a cluster or of a flow.
+pub(super) struct Scope<'a> {
+    reader: &'a Reader<'a>,
+    prefixes: Vec<String>,
+}
+
+impl Scope<'_> {
+    /// The value, made by `parse`, which says what would be right if it fails.
+    pub(super) fn get<T>(
+        &self,
+        name: &str,
+        parse: impl FnOnce(&str) -> Result<T, String>,
+    ) -> Result<Option<T>, Wrong> {
+        let keys = self.prefixes.iter().map(|prefix| format!("{prefix}{name}"));
+        let keys: Vec<String> = keys.collect();
+        self.reader.asked.borrow_mut().extend(keys.iter().cloned());
+        let properties = self.reader.properties;
+        let found = keys
+            .iter()
+            .find_map(|key| Some((key, properties.get(key)?)));
+        let parsed =
+            found.map(|(key, text)| parse(text.trim()).map_err(|why| Wrong::new(key, why)));
+        parsed.transpose()
+    }
+
+    pub(super) fn text(&self, name: &str) -> Result<Option<String>, Wrong> {
+        self.get(name, |text| match text.is_empty() {
+            true => Err("it is empty".to_owned()),
+            false => Ok(text.to_owned()),
+        })
+    }
+
+    /// Whether the value is the second of two words; `default` if there is none.
+    pub(super) fn either(
+        &self,
+        name: &str,
+        words: [&str; 2],
+        default: bool,
+    ) -> Result<bool, Wrong> {
+        let [first, second] = words;
+        let is_second = self.get(name, |text| match text.to_ascii_lowercase() {
+            word if word == first => Ok(false),
+            word if word == second => Ok(true),
+            _ => Err(format!("`{text}` is neither {first} nor {second}")),
+        });
+        Ok(is_second?.unwrap_or(default))
+    }
+
+    pub(super) fn switch(&self, name: &str, default: bool) -> Result<bool, Wrong> {
+        self.either(name, ["false", "true"], default)
+    }
+
+    pub(super) fn patterns(&self, name: &str, default: &str) -> Result<Patterns, Wrong> {
+        let given = self.get(name, Patterns::parse)?;
+        Ok(given.unwrap_or_else(|| Patterns::parse(default).unwrap_or_default()))
+    }
+
+    /// A replication factor; -1 is the default of the brokers.
+    pub(super) fn factor(&self, name: &str) -> Result<Option<i16>, Wrong> {
+        self.get(name, |text| {
+            let factor = text.parse().ok().filter(|it| *it == -1 || *it > 0);
+            factor.ok_or_else(|| format!("`{text}` is no number of replicas"))
+        })
+    }
+
+    /// `NAME.interval.seconds`, unless `NAME.enabled` is false or the number is negative.
+    pub(super) fn interval(
+        &self,
+        name: &str,
+        (is_on, seconds): (bool, i64),
+    ) -> Result<Option<Duration>, Wrong> {
+        let is_on = self.switch(&format!("{name}.enabled"), is_on)?;
+        let given = self.get(&format!("{name}.interval.seconds"), |text| {
+            let number = text.parse::<i64>();
+            number.map_err(|_no_number| format!("`{text}` is no number of seconds"))
+        })?;
+        let seconds = u64::try_from(given.unwrap_or(seconds)).ok();
+        let seconds = seconds.filter(|_| is_on).map(|it| it.clamp(1, SECONDS_MAX));
+        Ok(seconds.map(Duration::from_secs))
+    }
+}

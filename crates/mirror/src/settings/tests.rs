@@ -1,0 +1,68 @@
+use std::time::Duration;
+
+use config::Properties;
+
+use super::{Settings, Wrong};
+
+const TWO: &str = "clusters = A, B\nA.bootstrap.servers = a:1\nB.bootstrap.servers = b:2, c:3\n";
+
+fn read(more: &str) -> Result<Settings, Wrong> {
+    Settings::read(&Properties::parse(&format!("{TWO}{more}")).unwrap())
+}
+
+#[test]
+fn the_keys_of_a_flow_count_before_those_of_all() {
+    let text = "A->B.enabled = TRUE \ntopics = x\nA->B.topics = orders, pay-.*\nreplication.factor=1\n\
+                B.security.protocol=SSL\nemit.checkpoints.interval.seconds=-1\ntasks.max=4\nA->B.topic=t";
+    let settings = read(text).unwrap();
+    let [there, back] = &settings.flows[..] else {
+        panic!("{settings:?}")
+    };
+    assert!(
+        there.is_enabled && !back.is_enabled,
+        "only heartbeats go back"
+    );
+    let chosen = ["orders", "pay-1", "x", "orders2"].map(|it| there.rules.topics.has(it));
+    assert_eq!(chosen, [true, true, false, false]);
+    assert_eq!(there.rules.replication_factor, Some(1));
+    assert_eq!(there.rules.emit_checkpoints, None);
+    assert_eq!(back.rules.emit_heartbeats, Some(Duration::from_secs(1)));
+    assert!(there.target.security.is_encrypted() && !there.source.security.is_encrypted());
+    let notes = [
+        "A->B.topic has no effect; is A->B.topics meant?",
+        "tasks.max has no effect",
+    ];
+    assert_eq!(settings.notes, notes);
+}
+
+#[test]
+fn a_wrong_file_is_refused_with_the_key_and_the_cause() {
+    let identity =
+        "replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
+    let both = format!("{identity}\nA->B.enabled=true\nB->A.enabled=true");
+    for (text, expected) in [
+        ("", "A->B.enabled: no flow is enabled"),
+        (
+            "A->B.enabled=yes",
+            "A->B.enabled: `yes` is neither false nor true",
+        ),
+        ("a->b.enabled=true", "a->b.enabled: no flow between"),
+        ("A -> B.enabled=true", "A: no flow between"),
+        ("A->B.topics=*", "A->B.topics: no regular expression"),
+        (
+            "replication.policy.class=com.example.Own",
+            "replication.policy.class: Java classes",
+        ),
+        ("clusters=A, B, C", "C.bootstrap.servers: is missing"),
+        ("clusters=A", "clusters: a mirror needs two"),
+        (
+            "replication.policy.separator=A",
+            "clusters: `A` contains the separator",
+        ),
+        (&both, "A->B.enabled: the same topics keep their names"),
+    ] {
+        let message = read(text).unwrap_err().to_string();
+        assert!(message.starts_with(expected), "{text}: {message}");
+    }
+    assert!(read(&format!("{both}\nA->B.topics=a.*\nB->A.topics=b.*")).is_ok());
+}

@@ -1,0 +1,43 @@
+//! Batches for tests.
+
+use protocol::records::{Batch, BatchBuilder, Compression};
+use types::Offset;
+
+use crate::records::Items;
+use crate::topics::Route;
+
+/// The route of a topic with one partition.
+pub(crate) const fn route(is_compacted: bool, batch_bytes_max: usize) -> Route {
+    Route {
+        partition_count: 1,
+        is_compacted,
+        batch_bytes_max,
+    }
+}
+
+/// A batch with these values, all of the same time.
+pub(crate) fn batch(base_offset: Offset, values: &[&str]) -> Batch {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.set_base_offset(base_offset);
+    for value in values {
+        let value = Some(value.as_bytes());
+        builder.append(1, None, value, &[]).unwrap();
+    }
+    builder.build().unwrap()
+}
+
+/// The offset and the value of each record.
+pub(crate) fn placed(batches: &[Batch]) -> Vec<(Offset, String)> {
+    let items = batches.iter().flat_map(|batch| Items::of(batch).unwrap());
+    let text = |value: &[u8]| String::from_utf8_lossy(value).into_owned();
+    let items = items.map(Result::unwrap);
+    items
+        .map(|item| (item.offset, text(&item.record.value.unwrap())))
+        .collect()
+}
+
+/// The value of each record.
+pub(crate) fn values(batches: &[Batch]) -> Vec<String> {
+    let placed = placed(batches).into_iter();
+    placed.map(|(_, value)| value).collect()
+}

@@ -1,0 +1,362 @@
+//! Which topics are copied, and their copies in the target: created, grown and configured.
+
+pub(crate) mod configs;
+mod plan;
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{AlterOp, ConfigEntry, NewTopic, Resource, ResourceKind};
+use client::metadata::Topic;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+use types::{ErrorCode, Uuid};
+
+use crate::board::Board;
+use crate::settings::Purpose;
+use crate::{Error, Pair, Result, Side};
+use configs::{SIZE_LIMIT, Stage};
+pub use plan::{PlannedTopic, plan};
+
+/// Topics that one request creates.
+const CREATED_AT_ONCE: usize = 100;
+/// The pause before a topic is tried again. Brokers learn of a new topic a moment after it was created.
+const PAUSE: Duration = Duration::from_millis(250);
+/// That many short pauses in a row, then the usual interval.
+const HURRIED_MAX: u32 = 8;
+/// The interval while something is undone and `refresh.topics.enabled` is false.
+const SLOW_PAUSE: Duration = Duration::from_secs(5);
+
+/// The topics of the source whose copies are ready for records.
+pub(crate) type Routes = BTreeMap<Arc<str>, Route>;
+
+/// What the copier has to know of a topic and its copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Route {
+    pub(crate) partition_count: i32,
+    pub(crate) is_compacted: bool,
+    pub(crate) batch_bytes_max: usize,
+}
+
+/// A topic that is to be copied.
+#[derive(Clone, Debug)]
+pub(crate) struct Listed {
+    pub(crate) source: Arc<Topic>,
+    pub(crate) remote: String,
+    /// `None` if the copy does not exist.
+    pub(crate) target: Option<Arc<Topic>>,
+}
+
+impl Listed {
+    fn partition_count(&self) -> i32 {
+        i32::try_from(self.source.partitions.len()).unwrap_or(i32::MAX)
+    }
+
+    /// While this stays the same, the copy needs no work.
+    fn shape(&self) -> (Uuid, i32, Option<Uuid>) {
+        let target_id = self.target.as_ref().map(|it| it.id);
+        (self.source.id, self.partition_count(), target_id)
+    }
+
+    fn new_topic(&self, pair: &Pair, configs: &[ConfigEntry], broker_count: i16) -> NewTopic {
+        // A partition that is being moved has more replicas than it is meant to.
+        let replicas = self
+            .source
+            .partitions
+            .iter()
+            .map(|it| it.replicas.len())
+            .min();
+        let own = replicas.and_then(|count| i16::try_from(count).ok());
+        let same = own.unwrap_or(1).min(broker_count).max(1);
+        NewTopic {
+            name: self.remote.clone(),
+            partition_count: Some(self.partition_count()),
+            replication_factor: Some(pair.rules.replication_factor.unwrap_or(same)),
+            assignment: Vec::new(),
+            configs: configs::at_creation(configs, &pair.rules),
+        }
+    }
+}
+
+/// Whether the flow copies a topic of this name.
+pub(crate) fn is_chosen(pair: &Pair, name: &str) -> bool {
+    let (rules, naming) = (&pair.rules, &pair.rules.naming);
+    match rules.purpose {
+        Purpose::Migration => rules.topics.has(name),
+        Purpose::Mirror => {
+            (rules.topics.has(name) || (rules.copies_heartbeats && naming.is_heartbeats(name)))
+                && !naming.is_internal(name)
+                && !naming.has_been_in(&pair.target.alias, name)
+        }
+    }
+}
+
+/// The topics that the flow copies, by name.
+pub(crate) async fn list(pair: &Pair) -> Result<Vec<Listed>> {
+    let (source, target) = (&pair.source, &pair.target);
+    let here = source.client().all_topics().await.map_err(source.blame())?;
+    let there = target.client().all_topics().await.map_err(target.blame())?;
+    let chosen = here.topics.values();
+    let chosen = chosen.filter(|topic| !topic.is_internal && is_chosen(pair, &topic.name));
+    let listed = chosen.map(|topic| {
+        let remote = pair.remote_name(&topic.name);
+        Listed {
+            source: Arc::clone(topic),
+            target: there.topics.get(remote.as_str()).cloned(),
+            remote,
+        }
+    });
+    let mut listed: Vec<Listed> = listed.collect();
+    listed.sort_by(|a, b| a.source.name.cmp(&b.source.name));
+    // An adopted copy of a cluster has its id, and so have its topics until they are changed.
+    let is_itself =
+        |it: &&Listed| it.target.as_deref() == Some(&*it.source) && here.brokers == there.brokers;
+    if let Some(topic) = listed.iter().find(is_itself) {
+        return Err(Error::State(format!(
+            "{} and {} are the same cluster, and {} would be copied into itself",
+            source.alias, target.alias, topic.remote
+        )));
+    }
+    Ok(listed)
+}
+
+/// All settings of these topics, in their order.
+pub(crate) async fn describe(
+    side: &Side,
+    names: Vec<String>,
+) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
+    let described = side.admin.topic_configs(&names, &[]).await;
+    let mut described: HashMap<_, _> = described.map_err(side.blame())?.into_iter().collect();
+    let of = |name: &String| match described.remove(name) {
+        Some(entries) => entries.map_err(side.blame()),
+        None => Err(Error::State(format!(
+            "{}: no settings of {name}",
+            side.alias
+        ))),
+    };
+    Ok(names.iter().map(of).collect())
+}
+
+pub(crate) fn source_names(listed: &[Listed]) -> Vec<String> {
+    listed.iter().map(|it| it.source.name.to_string()).collect()
+}
+
+pub(crate) fn remote_names(listed: &[Listed]) -> Vec<String> {
+    listed.iter().map(|it| it.remote.clone()).collect()
+}
+
+pub(crate) fn resource(topic: &str) -> Resource {
+    Resource {
+        kind: ResourceKind::Topic,
+        name: topic.to_owned(),
+    }
+}
+
+/// Creates topics, or only asks whether it could. Returns the errors by name.
+async fn create(
+    target: &Side,
+    topics: &[NewTopic],
+    validates_only: bool,
+) -> Result<HashMap<String, Error>> {
+    let mut errors = HashMap::new();
+    for some in topics.chunks(CREATED_AT_ONCE) {
+        let created = target.admin.create_topics(some, validates_only).await;
+        for (name, created) in created.map_err(target.blame())? {
+            let error = created
+                .err()
+                .filter(|it| it.code() != Some(ErrorCode::TopicAlreadyExists));
+            errors.extend(error.map(|error| (name, target.blame()(error))));
+        }
+    }
+    Ok(errors)
+}
+
+fn is_about_configs(error: &Error) -> bool {
+    matches!(
+        error.code(),
+        Some(ErrorCode::InvalidConfig | ErrorCode::InvalidRequest)
+    )
+}
+
+/// Makes the copies of these topics ready for records. The result for each is in their order.
+pub(crate) async fn prepare(
+    pair: &Pair,
+    board: &Board,
+    listed: &[Listed],
+    stage: Option<Stage>,
+) -> Result<Vec<Result<Route>>> {
+    let target = &pair.target;
+    let here = describe(&pair.source, source_names(listed)).await?;
+    let mut errors = create_missing(pair, board, listed, &here).await?;
+    let there = describe(target, remote_names(listed)).await?;
+    let mut routes = Vec::new();
+    for ((topic, here), there) in listed.iter().zip(here).zip(there) {
+        let prepared = async {
+            let here = here?;
+            let mut there = errors.remove(&topic.remote).map_or(there, Err)?;
+            let count = topic.partition_count();
+            if topic
+                .target
+                .as_ref()
+                .is_some_and(|it| it.partitions.len() < topic.source.partitions.len())
+            {
+                let grown = target
+                    .admin
+                    .create_partitions(&topic.remote, count, false)
+                    .await;
+                grown.map_err(target.blame())?;
+                board.tell(format!("{} has {count} partitions now", topic.remote));
+            }
+            if let Some(stage) = stage.or(topic.target.is_none().then_some(Stage::Copying)) {
+                let changes = configs::changes((&here, &there), &pair.rules, stage);
+                alter(target, board, &topic.remote, changes, &mut there).await?;
+            }
+            let limit = configs::value(&there, SIZE_LIMIT).and_then(|it| it.parse().ok());
+            Ok(Route {
+                partition_count: count,
+                is_compacted: configs::is_compacted(&here) || configs::is_compacted(&there),
+                batch_bytes_max: limit.unwrap_or(usize::MAX),
+            })
+        };
+        routes.push(prepared.await);
+    }
+    Ok(routes)
+}
+
+/// Creates the copies that do not exist. One whose settings are refused is created without them, and gets them one by one.
+async fn create_missing(
+    pair: &Pair,
+    board: &Board,
+    listed: &[Listed],
+    described: &[Result<Vec<ConfigEntry>>],
+) -> Result<HashMap<String, Error>> {
+    if listed.iter().all(|topic| topic.target.is_some()) {
+        return Ok(HashMap::new());
+    }
+    let broker_count = pair.target.broker_count().await?;
+    let missing = listed
+        .iter()
+        .zip(described)
+        .filter(|(it, _)| it.target.is_none());
+    let new = missing
+        .filter_map(|(it, configs)| Some(it.new_topic(pair, configs.as_ref().ok()?, broker_count)));
+    let new: Vec<NewTopic> = new.collect();
+    let mut errors = create(&pair.target, &new, false).await?;
+    let refused = new
+        .iter()
+        .filter(|it| errors.get(&it.name).is_some_and(is_about_configs));
+    let plain = refused.map(|topic| NewTopic {
+        configs: BTreeMap::new(),
+        ..topic.clone()
+    });
+    let plain: Vec<NewTopic> = plain.collect();
+    errors.retain(|_name, error| !is_about_configs(error));
+    errors.extend(create(&pair.target, &plain, false).await?);
+    for topic in new.iter().filter(|it| !errors.contains_key(&it.name)) {
+        board.tell(format!("created {}", topic.name));
+    }
+    Ok(errors)
+}
+
+/// Changes settings of a copy, and notes them in `entries`. A setting that the target does not know or allow is reported
+/// and left out.
+async fn alter(
+    target: &Side,
+    board: &Board,
+    topic: &str,
+    changes: Vec<(String, AlterOp)>,
+    entries: &mut [ConfigEntry],
+) -> Result<()> {
+    let resource = resource(topic);
+    let alter = async |changes: &[(String, AlterOp)]| {
+        let altered = target.admin.alter_configs(&resource, changes, false).await;
+        altered.map_err(target.blame())
+    };
+    let is_done = changes.is_empty() || alter(&changes).await.is_ok();
+    for change in &changes {
+        let altered = match is_done {
+            true => Ok(()),
+            false => match alter(std::slice::from_ref(change)).await {
+                Err(error) if !is_about_configs(&error) => return Err(error),
+                altered => altered,
+            },
+        };
+        let subject = format!("{} of {topic}", change.0);
+        if let (Some(()), AlterOp::Set(value)) = (board.on_outcome(&subject, altered), &change.1)
+            && let Some(entry) = entries.iter_mut().find(|it| it.name == change.0)
+        {
+            entry.value = Some(value.clone());
+        }
+    }
+    Ok(())
+}
+
+/// Keeps the routes up to date, for as long as it is polled.
+pub(crate) async fn watch(pair: Pair, board: Arc<Board>, routes: watch::Sender<Routes>) {
+    let mut shapes = HashMap::new();
+    let (mut synced_at, mut failed_count) = (Instant::now(), 0);
+    loop {
+        let syncs = pair.rules.sync_configs;
+        if syncs.is_some_and(|every| synced_at.elapsed() >= every) {
+            synced_at = Instant::now();
+            shapes.clear();
+        }
+        let refreshed = refresh(&pair, &board, &routes, &mut shapes).await;
+        failed_count = if refreshed.is_ok() {
+            0
+        } else {
+            failed_count + 1
+        };
+        if (1..=HURRIED_MAX).contains(&failed_count) {
+            sleep(PAUSE).await;
+            continue;
+        }
+        board.on_outcome("topics", refreshed);
+        let intervals = [
+            pair.rules.refresh_topics,
+            syncs,
+            (failed_count > 0).then_some(SLOW_PAUSE),
+        ];
+        match intervals.into_iter().flatten().min() {
+            Some(pause) => sleep(pause).await,
+            None => std::future::pending().await,
+        }
+    }
+}
+
+/// Prepares the topics whose shape is not the known one. Fails if one of them is not ready.
+async fn refresh(
+    pair: &Pair,
+    board: &Board,
+    routes: &watch::Sender<Routes>,
+    shapes: &mut HashMap<Arc<str>, (Uuid, i32, Option<Uuid>)>,
+) -> Result<()> {
+    let listed = list(pair).await?;
+    let exists = |name: &Arc<str>| {
+        listed
+            .binary_search_by(|it| it.source.name.cmp(name))
+            .is_ok()
+    };
+    let mut next = routes.borrow().clone();
+    next.retain(|name, _route| exists(name));
+    shapes.retain(|name, _shape| exists(name));
+    let is_changed = |it: &&Listed| shapes.get(&it.source.name) != Some(&it.shape());
+    let changed: Vec<Listed> = listed.iter().filter(is_changed).cloned().collect();
+    let stage = pair.rules.sync_configs.map(|_every| Stage::Copying);
+    let mut outcome = Ok(());
+    for (topic, route) in changed
+        .iter()
+        .zip(prepare(pair, board, &changed, stage).await?)
+    {
+        match route {
+            Ok(route) => {
+                shapes.insert(Arc::clone(&topic.source.name), topic.shape());
+                next.insert(Arc::clone(&topic.source.name), route);
+            }
+            Err(error) => outcome = outcome.and(Err(error)),
+        }
+    }
+    routes.send_if_modified(|known| std::mem::replace(known, next) != *known);
+    outcome
+}

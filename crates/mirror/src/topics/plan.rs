@@ -1,0 +1,103 @@
+//! What a flow would do to the target's topics. Nothing is changed.
+
+use std::collections::BTreeMap;
+
+use client::admin::NewTopic;
+
+use super::{Listed, create, describe, is_about_configs, list, source_names};
+use crate::{Pair, Result};
+
+/// A topic that would be copied.
+#[derive(Clone, Debug)]
+pub struct PlannedTopic {
+    /// Its name in the source.
+    pub name: String,
+    /// Its name in the target.
+    pub remote: String,
+    /// Its partitions in the source.
+    pub partition_count: usize,
+    /// The partitions that the copy has now; 0 if it would be created.
+    pub existing_count: usize,
+    /// The replicas in the source.
+    pub source_replica_count: usize,
+    /// The replicas that the copy has or would get; -1 for the default of the brokers.
+    pub replication_factor: i16,
+    /// The settings of the topic that the copy gets.
+    pub configs: BTreeMap<String, String>,
+    /// The keys that the target refuses.
+    pub refused_keys: Vec<String>,
+    /// Why it cannot be copied.
+    pub obstacle: Option<String>,
+}
+
+/// The topics that would be copied, by name. The target is asked whether it would create them.
+///
+/// # Errors
+/// A cluster cannot be reached.
+pub async fn plan(pair: &Pair) -> Result<Vec<PlannedTopic>> {
+    let listed = list(pair).await?;
+    let described = describe(&pair.source, source_names(&listed)).await?;
+    let broker_count = pair.target.broker_count().await?;
+    let (mut planned, mut missing) = (Vec::new(), Vec::new());
+    for (topic, configs) in listed.iter().zip(described) {
+        let new = topic.new_topic(pair, configs.as_deref().unwrap_or_default(), broker_count);
+        planned.push(PlannedTopic {
+            obstacle: configs.err().map(|error| error.to_string()),
+            ..PlannedTopic::of(topic, &new)
+        });
+        missing.extend(topic.target.is_none().then_some(new));
+    }
+    let mut errors = create(&pair.target, &missing, true).await?;
+    for topic in &mut planned {
+        let Some(error) = errors.remove(&topic.remote) else {
+            continue;
+        };
+        let new = missing.iter().find(|new| new.name == topic.remote);
+        if let Some(new) = new.filter(|_| is_about_configs(&error)) {
+            topic.refused_keys = refused_keys(pair, new).await?;
+        }
+        topic
+            .configs
+            .retain(|key, _| !topic.refused_keys.contains(key));
+        if topic.refused_keys.is_empty() {
+            topic.obstacle = Some(error.to_string());
+        }
+    }
+    Ok(planned)
+}
+
+async fn refused_keys(pair: &Pair, topic: &NewTopic) -> Result<Vec<String>> {
+    let mut refused = Vec::new();
+    for (key, value) in &topic.configs {
+        let with_one = NewTopic {
+            configs: BTreeMap::from([(key.clone(), value.clone())]),
+            ..topic.clone()
+        };
+        if !create(&pair.target, &[with_one], true).await?.is_empty() {
+            refused.push(key.clone());
+        }
+    }
+    Ok(refused)
+}
+
+impl PlannedTopic {
+    fn of(topic: &Listed, new: &NewTopic) -> Self {
+        let replicas =
+            |it: &client::metadata::Topic| it.partitions.first().map_or(0, |it| it.replicas.len());
+        let existing = topic
+            .target
+            .as_deref()
+            .and_then(|it| i16::try_from(replicas(it)).ok());
+        Self {
+            name: topic.source.name.to_string(),
+            remote: topic.remote.clone(),
+            partition_count: topic.source.partitions.len(),
+            existing_count: topic.target.as_ref().map_or(0, |it| it.partitions.len()),
+            source_replica_count: replicas(&topic.source),
+            replication_factor: existing.or(new.replication_factor).unwrap_or(-1),
+            configs: new.configs.clone(),
+            refused_keys: Vec::new(),
+            obstacle: None,
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Where a reader goes on in the other cluster.
+//!
+//! The answer is exact where the mirror remembers it, or where both logs still have the records before the offset.
+//! Otherwise it is too early: records are read twice, and none is skipped.
+
+use client::IsolationLevel;
+use types::{Offset, TopicPartition};
+
+use crate::anchors::{Anchor, Anchors, Found};
+use crate::compare::{Rest, compare};
+use crate::records::{Batches, Records};
+use crate::stretch::Stretch;
+use crate::{Pair, Result};
+
+/// The offset in the target of a reader that is at `upstream` in the source. `earlier` is a former result for the same
+/// partition, from which less has to be read.
+pub(crate) async fn downstream(
+    pair: &Pair,
+    (partition, upstream): (&TopicPartition, Offset),
+    anchors: &Anchors,
+    earlier: Option<Anchor>,
+) -> Result<Offset> {
+    let nearest = match anchors.find(upstream) {
+        Found::Exact(downstream) => return Ok(downstream),
+        Found::After(anchor) => Some(anchor),
+        Found::Nothing => None,
+    };
+    let earlier = earlier.filter(|it| it.upstream <= upstream);
+    let anchor = nearest
+        .into_iter()
+        .chain(earlier)
+        .max_by_key(|it| it.downstream);
+    let (remote, isolation_level) = (pair.remote(partition), pair.rules.isolation_level);
+    let there = pair
+        .target
+        .bounds(&remote, IsolationLevel::ReadCommitted)
+        .await?;
+    let here = pair.source.bounds(partition, isolation_level).await?;
+    // An anchor beyond the end is about a topic that was created again.
+    let anchor = anchor.filter(|it| it.downstream <= there.end);
+    let from = anchor.unwrap_or(Anchor::ORIGIN);
+    let next = anchors.first_after(Anchor::new(upstream, from.downstream));
+    let end = next.map_or(there.end, |it| it.downstream.min(there.end));
+    let originals = from.upstream.max(here.start)..upstream.min(here.end);
+    let originals = Stretch::new(&pair.source, partition, originals, isolation_level);
+    let start = from.downstream.max(there.start);
+    let copies = Stretch::committed(&pair.target, &remote, start..end);
+    let found = walk(anchor, originals.records(), (start, copies.records())).await?;
+    Ok(found.min(end).max(there.start))
+}
+
+/// The offset after the copy of the last record of `source`. `target` begins at `start`.
+pub(crate) async fn walk(
+    anchor: Option<Anchor>,
+    mut source: Records<impl Batches>,
+    (start, mut target): (Offset, Records<impl Batches>),
+) -> Result<Offset> {
+    let compared = compare(&mut source, &mut target, Rest::Ignored).await?;
+    let matched = compared.reached.map_or(start, |it| it.downstream);
+    let Some(anchor) = anchor else {
+        return Ok(matched);
+    };
+    // Each record of the source has taken an offset of the target, whether or not its copy is still there.
+    let mut counted = anchor.downstream + compared.same_count.cast_signed();
+    counted += i64::from(compared.missing.is_some()) + source.count().await?.cast_signed();
+    // Where the target has gaps, a record may have been taken for an earlier one that said the same.
+    let read_count = compared.same_count + compared.earlier_count + compared.other_count;
+    let is_whole = compared.missing.is_none() && matched - start == read_count.cast_signed();
+    Ok(if is_whole {
+        matched.max(counted)
+    } else {
+        counted
+    })
+}
+
+/// The offset in the source of a reader that is at `downstream` in the copy of a partition.
+pub(crate) async fn upstream(
+    pair: &Pair,
+    (partition, downstream): (&TopicPartition, Offset),
+    anchors: &Anchors,
+) -> Result<Offset> {
+    let from = anchors
+        .before_downstream(downstream)
+        .unwrap_or(Anchor::ORIGIN);
+    let (remote, isolation_level) = (pair.remote(partition), pair.rules.isolation_level);
+    let there = pair
+        .target
+        .bounds(&remote, IsolationLevel::ReadCommitted)
+        .await?;
+    let here = pair.source.bounds(partition, isolation_level).await?;
+    let originals = from.upstream.max(here.start)..here.end;
+    let mut originals = Stretch::new(&pair.source, partition, originals, isolation_level).records();
+    let copies = from.downstream.max(there.start)..downstream.min(there.end);
+    let mut copies = Stretch::committed(&pair.target, &remote, copies).records();
+    let compared = compare(&mut originals, &mut copies, Rest::Ignored).await?;
+    let reached = compared.reached.unwrap_or(from);
+    Ok(reached.upstream.min(here.end).max(here.start))
+}

@@ -1,0 +1,315 @@
+//! Compares the copies with their originals, record by record, as far as they are copied.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher as _, RandomState};
+use std::ops::Range;
+
+use client::IsolationLevel;
+use futures_util::{StreamExt as _, stream};
+use types::{Offset, TopicPartition};
+
+use crate::compare::{Comparison, Rest, compare};
+use crate::formats::Position;
+use crate::pair::partitions_of;
+use crate::records::Records;
+use crate::stretch::Stretch;
+use crate::topics::{self, configs};
+use crate::{Error, Pair, Result, journal};
+
+/// Partitions that are read at the same time.
+const AT_ONCE: usize = 4;
+/// The keys of one compacted partition that are compared, in about 1 GB.
+const KEYS_MAX: usize = 14_000_000;
+
+/// What the comparison of a partition found.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Findings {
+    /// Whether the newest record of each key was compared, because a log is compacted.
+    pub is_by_key: bool,
+    /// Records, or keys, that both have.
+    pub same_count: u64,
+    /// Records, or keys, that only the copy has: duplicates, aborted records, those of other producers.
+    pub extra_count: u64,
+    /// The offset of the first record of the source that the copy lacks.
+    pub missing: Option<Offset>,
+    /// Offsets of the source that were not compared, because they are not copied yet.
+    pub lag: i64,
+}
+
+/// A partition of the source, and what its comparison found.
+#[derive(Clone, Debug)]
+pub struct Verified {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The name of its topic's copy.
+    pub remote: String,
+    /// The findings, or why there are none.
+    pub findings: Result<Findings>,
+}
+
+/// Reads the chosen topics in both clusters. `progress` is told how many partitions are done, and of how many.
+///
+/// # Errors
+/// The topics or the positions cannot be listed.
+pub async fn verify(
+    pair: &Pair,
+    is_wanted: impl Fn(&str) -> bool,
+    progress: impl Fn(usize, usize),
+) -> Result<Vec<Verified>> {
+    let mut listed = topics::list(pair).await?;
+    listed.retain(|it| is_wanted(&it.source.name) || is_wanted(&it.remote));
+    let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+    let here = topics::describe(&pair.source, topics::source_names(&listed)).await?;
+    let there = topics::describe(&pair.target, topics::remote_names(&listed)).await?;
+    let mut checks = Vec::new();
+    for ((topic, here), there) in listed.iter().zip(here).zip(there) {
+        let is_by_key = [here, there]
+            .iter()
+            .flatten()
+            .any(|it| configs::is_compacted(it));
+        let source_id = topic.source.id.to_string();
+        for partition in partitions_of(&topic.source) {
+            let position = positions.get(&partition);
+            let position =
+                position.filter(|it| it.source_id.as_ref().is_none_or(|id| *id == source_id));
+            checks.push((partition, position, is_by_key));
+        }
+    }
+    let count = checks.len();
+    let mut checking = stream::iter(checks)
+        .map(async |(partition, position, is_by_key)| {
+            let findings = Box::pin(check(pair, &partition, position, is_by_key)).await;
+            let remote = pair.remote_name(&partition.topic);
+            Verified {
+                partition,
+                remote,
+                findings,
+            }
+        })
+        .buffer_unordered(AT_ONCE);
+    let mut verified = Vec::new();
+    while let Some(done) = checking.next().await {
+        verified.push(done);
+        progress(verified.len(), count);
+    }
+    verified.sort_by(|a, b| a.partition.cmp(&b.partition));
+    Ok(verified)
+}
+
+async fn check(
+    pair: &Pair,
+    partition: &TopicPartition,
+    position: Option<&Position>,
+    is_by_key: bool,
+) -> Result<Findings> {
+    let here = pair
+        .source
+        .bounds(partition, pair.rules.isolation_level)
+        .await?;
+    let copied_end = position
+        .map_or(0, Position::copied_end)
+        .min(here.end)
+        .max(here.start);
+    let lag = here.end - copied_end;
+    if position.is_none() {
+        return Ok(Findings {
+            lag,
+            ..Findings::default()
+        });
+    }
+    let remote = pair.remote(partition);
+    let there = pair
+        .target
+        .bounds(&remote, IsolationLevel::ReadCommitted)
+        .await?;
+    let logs = Logs {
+        pair,
+        partition,
+        remote,
+        copies_end: position
+            .and_then(|it| it.target_end)
+            .map(|end| end.min(there.end)),
+        here,
+        there,
+        copied_end,
+    };
+    let findings = if is_by_key {
+        logs.by_key().await
+    } else {
+        logs.in_order().await
+    };
+    Ok(Findings {
+        is_by_key,
+        lag,
+        ..findings?
+    })
+}
+
+/// A partition and its copy.
+struct Logs<'a> {
+    pair: &'a Pair,
+    partition: &'a TopicPartition,
+    remote: TopicPartition,
+    here: Range<Offset>,
+    there: Range<Offset>,
+    /// The source is copied up to this offset.
+    copied_end: Offset,
+    /// Where that is in the target. MirrorMaker 2 does not tell.
+    copies_end: Option<Offset>,
+}
+
+impl Logs<'_> {
+    fn originals(&self, offsets: Range<Offset>) -> Records<Stretch> {
+        let isolation_level = self.pair.rules.isolation_level;
+        Stretch::new(&self.pair.source, self.partition, offsets, isolation_level).records()
+    }
+
+    fn copies(&self, offsets: Range<Offset>) -> Records<Stretch> {
+        Stretch::committed(&self.pair.target, &self.remote, offsets).records()
+    }
+
+    /// Every record of the source has to be in the copy, in order, unless the target's retention has deleted it.
+    async fn in_order(&self) -> Result<Findings> {
+        let (first, left_count) = self.compare_after(0, 0).await?;
+        let (is_source_cut, is_target_cut) = (self.here.start > 0, self.there.start > 0);
+        let findings = Findings {
+            same_count: first.same_count,
+            extra_count: first.other_count
+                + if is_source_cut {
+                    0
+                } else {
+                    first.earlier_count
+                },
+            missing: first.missing,
+            ..Findings::default()
+        };
+        // Where retention has cut a log, the two are laid side by side at their ends instead.
+        let unmatched_count = first.earlier_count + first.other_count;
+        let skipped = match left_count.checked_sub(unmatched_count) {
+            _ if findings.missing.is_none() && findings.extra_count == 0 => return Ok(findings),
+            Some(more) if is_target_cut && self.copies_end.is_some() => (more, 0),
+            None if is_source_cut && self.copies_end.is_some() => (0, unmatched_count - left_count),
+            _ if is_target_cut => (self.count_before_first_copy().await?, 0),
+            _ => return Ok(findings),
+        };
+        let (second, _left_count) = self.compare_after(skipped.0, skipped.1).await?;
+        Ok(match second.missing {
+            None => Findings {
+                same_count: second.same_count,
+                extra_count: second.earlier_count + second.other_count,
+                ..Findings::default()
+            },
+            Some(_) => findings,
+        })
+    }
+
+    /// Compares the logs without their first records. Also returns how many records of the source were not found.
+    async fn compare_after(
+        &self,
+        source_count: u64,
+        target_count: u64,
+    ) -> Result<(Comparison, u64)> {
+        let mut originals = self.originals(self.here.start..self.copied_end);
+        let mut copies = self.copies(self.there.start..self.copies_end.unwrap_or(self.there.end));
+        originals.skip(source_count).await?;
+        copies.skip(target_count).await?;
+        let rest = self.copies_end.map_or(Rest::Ignored, |_| Rest::Read);
+        let compared = compare(&mut originals, &mut copies, rest).await?;
+        let left_count = u64::from(compared.missing.is_some()) + originals.count().await?;
+        Ok((compared, left_count))
+    }
+
+    /// The records of the source before the one with which the copy begins; 0 if it has no such record.
+    async fn count_before_first_copy(&self) -> Result<u64> {
+        let first = self.copies(self.there.clone()).next().await?;
+        let (mut originals, mut count) = (self.originals(self.here.start..self.copied_end), 0);
+        while let Some(original) = originals.next().await? {
+            if first
+                .as_ref()
+                .is_some_and(|copy| copy.is_copy_of(&original))
+            {
+                return Ok(count);
+            }
+            count += 1;
+        }
+        Ok(if first.is_none() { count } else { 0 })
+    }
+
+    /// Compaction runs at other times in each cluster, so only the newest record of each key is compared. Keys that are
+    /// written to meanwhile are left out.
+    async fn by_key(&self) -> Result<Findings> {
+        let mut keys = Keys::default();
+        let mut copies = self.copies(self.there.clone());
+        while let Some(copy) = copies.next().await? {
+            let (key, digest) = keys.of(&copy.record)?;
+            key.copy = digest;
+        }
+        // Asked again: the source may have dropped a record by now for one that came after the first look.
+        let here = self
+            .pair
+            .source
+            .bounds(self.partition, self.pair.rules.isolation_level);
+        let mut originals = self.originals(here.await?);
+        while let Some(original) = originals.next().await? {
+            let (key, digest) = keys.of(&original.record)?;
+            (key.original, key.offset) = (digest, original.offset);
+        }
+        let mut findings = Findings::default();
+        for key in keys.all.values().filter(|key| key.offset < self.copied_end) {
+            match (key.original, key.copy) {
+                (NO_VALUE, NO_VALUE) => {}
+                (original, copy) if original == copy => findings.same_count += 1,
+                (NO_VALUE, _) => findings.extra_count += u64::from(self.here.start == 0),
+                (_, NO_VALUE) if self.there.start > 0 => {}
+                _ => {
+                    findings.missing =
+                        Some(findings.missing.map_or(key.offset, |it| it.min(key.offset)))
+                }
+            }
+        }
+        Ok(findings)
+    }
+}
+
+/// The digest of a tombstone, and of a key without records.
+const NO_VALUE: u64 = 0;
+
+/// The keys of a partition by their hash.
+#[derive(Default)]
+struct Keys {
+    hasher: RandomState,
+    all: HashMap<u64, Key>,
+}
+
+/// The digests of a key's newest record in each log, and its offset in the source.
+#[derive(Default)]
+struct Key {
+    original: u64,
+    copy: u64,
+    offset: Offset,
+}
+
+impl Keys {
+    /// The entry of a record's key, and the digest of its value and headers.
+    fn of(&mut self, record: &protocol::records::Record) -> Result<(&mut Key, u64)> {
+        if self.all.len() >= KEYS_MAX {
+            let message =
+                format!("more than {KEYS_MAX} keys in a compacted partition are not compared");
+            return Err(Error::State(message));
+        }
+        let headers: Vec<_> = record
+            .headers
+            .iter()
+            .map(|it| (&*it.key, &it.value))
+            .collect();
+        let digest = record
+            .value
+            .as_ref()
+            .map(|it| self.hasher.hash_one((it, headers)) | 1);
+        let key = self
+            .all
+            .entry(self.hasher.hash_one(&record.key))
+            .or_default();
+        Ok((key, digest.unwrap_or(NO_VALUE)))
+    }
+}

@@ -1,0 +1,71 @@
+//! The mirror of a node with keys `raudal.mirror.*`.
+//!
+//! It is a client of both clusters, on a thread of its own: packing and comparing records must not delay the broker's
+//! requests. Every node with the keys stands by, and one of them copies.
+
+use std::sync::Arc;
+
+use config::server::ServerConfig;
+use futures_util::future::join_all;
+use mirror::settings::{Flow, Settings};
+use mirror::{Listener, Note};
+use tokio::runtime::Builder;
+use tokio::sync::oneshot;
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::{info, warn};
+
+use crate::failure::Failure;
+use crate::outside::Machine;
+
+/// The node's mirror, if it has one.
+pub(crate) fn settings(config: &ServerConfig) -> Result<Option<Settings>, Failure> {
+    let read = Settings::of_node(&config.properties, &Machine);
+    read.map_err(|wrong| Failure::Config(wrong.to_string()))
+}
+
+/// Running flows. They stop when this is dropped.
+#[derive(Debug)]
+pub(crate) struct Mirroring {
+    stop: DropGuard,
+    /// Closed when they have ended.
+    ended: oneshot::Receiver<()>,
+}
+
+impl Mirroring {
+    pub(crate) fn start(settings: Settings) -> Result<Self, Failure> {
+        for note in &settings.notes {
+            warn!("mirror: {note}");
+        }
+        let no_thread = |error| Failure::Other(format!("cannot start threads: {error}"));
+        let runtime = Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(no_thread)?;
+        let (stop, (running, ended)) = (CancellationToken::new(), oneshot::channel());
+        let flows = settings.flows.into_iter().map(|flow| {
+            let listener = to_log(&flow);
+            mirror::flow::run(flow, listener, stop.clone())
+        });
+        let flows = join_all(flows);
+        let thread = std::thread::Builder::new().name("raudal-mirror".to_owned());
+        let spawned = thread.spawn(move || {
+            runtime.block_on(flows);
+            drop(running);
+        });
+        spawned.map_err(no_thread)?;
+        let stop = stop.drop_guard();
+        Ok(Self { stop, ended })
+    }
+
+    /// Lets the flows write their positions and hand over, which needs this node's broker if it is the only one.
+    pub(crate) async fn stop(self) {
+        drop(self.stop);
+        drop(self.ended.await);
+    }
+}
+
+fn to_log(flow: &Flow) -> Listener {
+    let flow = flow.name();
+    Arc::new(move |note| match note {
+        Note::News(text) => info!(flow, "mirror: {text}"),
+        Note::Warning(text) => warn!(flow, "mirror: {text}"),
+    })
+}
