@@ -13,6 +13,7 @@ RUNS ?= 2000
 SCENE ?=
 BENCH ?= --quick
 SCALE ?= crowd
+MIRROR ?= kills migrate
 PACKAGES ?=
 SEED ?= 1
 # For tests: two for each processor, see .config/nextest.toml.
@@ -134,6 +135,10 @@ bench: setup ## micro-benchmarks of the hot paths, allocations counted
 bench-kafka: build ## three brokers beside three of Apache Kafka, in turns; BENCH='--pairs 5 e2e_1k' (tests/bench/README.md)
 	$(CARGO) build --release --locked -p benches --bin load
 	tests/bench/run $(BENCH)
+
+.PHONY: mirror
+mirror: build ## the mirror beside MirrorMaker 2 under kills, and a live Kafka migrated; MIRROR=bench: their CPU (tests/bench/README.md)
+	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
 
 .PHONY: scale
 scale: build ## a healthy client in a crowd; SCALE=partitions: 100,000 with records; SCALE=million (tests/bench/README.md)

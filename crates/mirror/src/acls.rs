@@ -25,6 +25,13 @@ pub(crate) async fn of_copies(pair: &Pair) -> Result<BTreeSet<Acl>> {
     let Some(listing) = list(&pair.source).await? else {
         return Ok(BTreeSet::new());
     };
+    // One of them might deny what another allows.
+    if listing.unknown_count > 0 {
+        let (alias, count) = (&pair.source.alias, listing.unknown_count);
+        return Err(Error::State(format!(
+            "{alias} has {count} rules of an unknown kind, so none is copied"
+        )));
+    }
     let listed = topics::list(pair).await?;
     let names: Vec<_> = listed
         .iter()

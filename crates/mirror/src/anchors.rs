@@ -129,6 +129,12 @@ impl Anchors {
         })
     }
 
+    /// Whether all runs lie within a target that ends here. Offset syncs in the source outlive a target that was set up anew.
+    pub(crate) fn end_by(&self, target_end: Offset) -> bool {
+        self.last()
+            .is_none_or(|run| run.end().downstream <= target_end)
+    }
+
     /// The newest run.
     pub(crate) fn last(&self) -> Option<Run> {
         self.runs.last().copied()

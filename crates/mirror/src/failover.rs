@@ -155,7 +155,7 @@ impl Way {
         let mut listed = topics::list(&pair).await?;
         listed.retain(|topic| topic.target.is_some());
         let mut anchors = journal::anchors(&pair).await?;
-        // Offset syncs in the source outlive a target that was set up anew. Positions do not.
+        // Without a position they may be about a former target.
         let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
         anchors.retain(|partition, _| positions.contains_key(partition));
         Ok(Some(Self {

@@ -11,6 +11,9 @@ const CONNECTOR: &str = "MirrorSourceConnector";
 /// The version of heartbeats and checkpoints.
 const VERSION: i16 = 0;
 
+/// No log gets this far, and sums of smaller offsets do not overflow.
+const OFFSET_MAX: Offset = 1 << 62;
+
 /// A key and a value.
 pub(crate) type Entry = (Bytes, Bytes);
 
@@ -114,7 +117,7 @@ struct PositionKey {
 impl Position {
     /// The offset of the source from which on nothing is copied.
     pub(crate) fn copied_end(&self) -> Offset {
-        self.offset.saturating_add(1).max(0)
+        self.offset.clamp(-1, OFFSET_MAX) + 1
     }
 
     /// The place in both logs, unless MirrorMaker 2 wrote the position.
@@ -181,7 +184,12 @@ fn put_anchor(out: &mut Vec<u8>, anchor: Anchor) {
 }
 
 fn anchor(bytes: &mut &[u8]) -> Option<Anchor> {
-    let mut offset = || bytes.try_get_i64().ok().filter(|offset| *offset >= 0);
+    let mut offset = || {
+        bytes
+            .try_get_i64()
+            .ok()
+            .filter(|it| (0..OFFSET_MAX).contains(it))
+    };
     Some(Anchor::new(offset()?, offset()?))
 }
 

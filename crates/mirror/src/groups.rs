@@ -100,17 +100,23 @@ pub(crate) async fn commit(
     let committed = side.admin.committed_offsets(&[(group, None)]).await;
     let committed = committed_of(side, committed.map_err(side.blame())?.remove(group))?;
     let partitions: Vec<_> = checkpoints.iter().map(|it| it.partition.clone()).collect();
-    let starts = side.offsets(
-        &partitions,
-        OffsetSpec::Earliest,
-        IsolationLevel::ReadUncommitted,
+    let offsets = |spec| side.offsets(&partitions, spec, IsolationLevel::ReadUncommitted);
+    let (starts, ends) = (
+        offsets(OffsetSpec::Earliest).await?,
+        offsets(OffsetSpec::Latest).await?,
     );
-    let starts = starts.await?;
     let (mut offsets, mut changes) = (Vec::new(), Vec::new());
     for checkpoint in checkpoints {
         // Before the log's start, `auto.offset.reset=latest` would skip all that is there.
         let start = starts.get(&checkpoint.partition).cloned().transpose()?;
         let wanted = checkpoint.offsets.downstream.max(start.unwrap_or(0));
+        let end = ends.get(&checkpoint.partition).cloned().transpose()?;
+        if end.is_some_and(|end| end < wanted) {
+            return Err(Error::State(format!(
+                "{}: {} ends before offset {wanted}; it was created again, or has lost records",
+                side.alias, checkpoint.partition
+            )));
+        }
         let had = committed.get(&checkpoint.partition).map(|it| it.offset);
         let kept = had
             .filter(|had| *had == wanted || (*had > wanted && existing == Existing::KeptIfLater));
@@ -154,7 +160,9 @@ impl Known {
         match anchors.find(upstream) {
             // A group that is ahead of the mirror goes on with the next record that is copied.
             _ if upstream >= end.upstream => Self::Downstream(end.downstream),
-            Found::Exact(downstream) => Self::Downstream(downstream),
+            Found::Exact(downstream) if anchors.end_by(end.downstream) => {
+                Self::Downstream(downstream)
+            }
             Found::After(anchor) if anchor.downstream == end.downstream => {
                 Self::Downstream(end.downstream)
             }

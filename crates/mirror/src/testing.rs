@@ -1,7 +1,7 @@
 //! Batches for tests.
 
 use protocol::records::{Batch, BatchBuilder, Compression};
-use types::Offset;
+use types::{Offset, Uuid};
 
 use crate::records::Items;
 use crate::topics::Route;
@@ -9,6 +9,7 @@ use crate::topics::Route;
 /// The route of a topic with one partition.
 pub(crate) const fn route(is_compacted: bool, batch_bytes_max: usize) -> Route {
     Route {
+        ids: (Uuid::ZERO, Uuid::ZERO),
         partition_count: 1,
         is_compacted,
         batch_bytes_max,

@@ -20,24 +20,28 @@ pub(crate) async fn downstream(
     anchors: &Anchors,
     earlier: Option<Anchor>,
 ) -> Result<Offset> {
-    let nearest = match anchors.find(upstream) {
-        Found::Exact(downstream) => return Ok(downstream),
-        Found::After(anchor) => Some(anchor),
-        Found::Nothing => None,
-    };
-    let earlier = earlier.filter(|it| it.upstream <= upstream);
-    let anchor = nearest
-        .into_iter()
-        .chain(earlier)
-        .max_by_key(|it| it.downstream);
     let (remote, isolation_level) = (pair.remote(partition), pair.rules.isolation_level);
     let there = pair
         .target
         .bounds(&remote, IsolationLevel::ReadCommitted)
         .await?;
+    let none = Anchors::default();
+    let anchors = if anchors.end_by(there.end) {
+        anchors
+    } else {
+        &none
+    };
+    let nearest = match anchors.find(upstream) {
+        Found::Exact(downstream) => return Ok(downstream),
+        Found::After(anchor) => Some(anchor),
+        Found::Nothing => None,
+    };
+    let earlier = earlier.filter(|it| it.upstream <= upstream && it.downstream <= there.end);
+    let anchor = nearest
+        .into_iter()
+        .chain(earlier)
+        .max_by_key(|it| it.downstream);
     let here = pair.source.bounds(partition, isolation_level).await?;
-    // An anchor beyond the end is about a topic that was created again.
-    let anchor = anchor.filter(|it| it.downstream <= there.end);
     let from = anchor.unwrap_or(Anchor::ORIGIN);
     let next = anchors.first_after(Anchor::new(upstream, from.downstream));
     let end = next.map_or(there.end, |it| it.downstream.min(there.end));
@@ -79,14 +83,15 @@ pub(crate) async fn upstream(
     (partition, downstream): (&TopicPartition, Offset),
     anchors: &Anchors,
 ) -> Result<Offset> {
-    let from = anchors
-        .before_downstream(downstream)
-        .unwrap_or(Anchor::ORIGIN);
     let (remote, isolation_level) = (pair.remote(partition), pair.rules.isolation_level);
     let there = pair
         .target
         .bounds(&remote, IsolationLevel::ReadCommitted)
         .await?;
+    let from = anchors
+        .before_downstream(downstream)
+        .filter(|_| anchors.end_by(there.end));
+    let from = from.unwrap_or(Anchor::ORIGIN);
     let here = pair.source.bounds(partition, isolation_level).await?;
     let originals = from.upstream.max(here.start)..here.end;
     let mut originals = Stretch::new(&pair.source, partition, originals, isolation_level).records();

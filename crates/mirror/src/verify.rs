@@ -5,6 +5,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
 use client::IsolationLevel;
+use client::admin::ConfigEntry;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
 
@@ -63,22 +64,24 @@ pub async fn verify(
     let there = topics::describe(&pair.target, topics::remote_names(&listed)).await?;
     let mut checks = Vec::new();
     for ((topic, here), there) in listed.iter().zip(here).zip(there) {
-        let is_by_key = [here, there]
-            .iter()
-            .flatten()
-            .any(|it| configs::is_compacted(it));
+        let both = [here, there];
+        let has = |policy: fn(&[ConfigEntry]) -> bool| both.iter().flatten().any(|it| policy(it));
+        let policy = Policy {
+            is_compacted: has(configs::is_compacted),
+            is_expiring: has(configs::is_expiring),
+        };
         let source_id = topic.source.id.to_string();
         for partition in partitions_of(&topic.source) {
             let position = positions.get(&partition);
             let position =
                 position.filter(|it| it.source_id.as_ref().is_none_or(|id| *id == source_id));
-            checks.push((partition, position, is_by_key));
+            checks.push((partition, position, policy));
         }
     }
     let count = checks.len();
     let mut checking = stream::iter(checks)
-        .map(async |(partition, position, is_by_key)| {
-            let findings = Box::pin(check(pair, &partition, position, is_by_key)).await;
+        .map(async |(partition, position, policy)| {
+            let findings = Box::pin(check(pair, &partition, position, policy)).await;
             let remote = pair.remote_name(&partition.topic);
             Verified {
                 partition,
@@ -100,7 +103,7 @@ async fn check(
     pair: &Pair,
     partition: &TopicPartition,
     position: Option<&Position>,
-    is_by_key: bool,
+    policy: Policy,
 ) -> Result<Findings> {
     let here = pair
         .source
@@ -133,16 +136,23 @@ async fn check(
         there,
         copied_end,
     };
-    let findings = if is_by_key {
-        logs.by_key().await
+    let findings = if policy.is_compacted {
+        logs.by_key(policy.is_expiring).await
     } else {
         logs.in_order().await
     };
     Ok(Findings {
-        is_by_key,
+        is_by_key: policy.is_compacted,
         lag,
         ..findings?
     })
+}
+
+/// The `cleanup.policy` of a topic and of its copy together.
+#[derive(Clone, Copy)]
+struct Policy {
+    is_compacted: bool,
+    is_expiring: bool,
 }
 
 /// A partition and its copy.
@@ -183,24 +193,35 @@ impl Logs<'_> {
             missing: first.missing,
             ..Findings::default()
         };
-        // Where retention has cut a log, the two are laid side by side at their ends instead.
+        if findings.missing.is_none() && findings.extra_count == 0 {
+            return Ok(findings);
+        }
+        // Where retention has cut a log, the two are laid side by side at their ends instead, or at the copy's first record.
         let unmatched_count = first.earlier_count + first.other_count;
-        let skipped = match left_count.checked_sub(unmatched_count) {
-            _ if findings.missing.is_none() && findings.extra_count == 0 => return Ok(findings),
-            Some(more) if is_target_cut && self.copies_end.is_some() => (more, 0),
-            None if is_source_cut && self.copies_end.is_some() => (0, unmatched_count - left_count),
-            _ if is_target_cut => (self.count_before_first_copy().await?, 0),
-            _ => return Ok(findings),
+        let by_ends = match left_count.checked_sub(unmatched_count) {
+            Some(more) => is_target_cut.then_some((more, 0)),
+            None => is_source_cut.then_some((0, unmatched_count - left_count)),
         };
-        let (second, _left_count) = self.compare_after(skipped.0, skipped.1).await?;
-        Ok(match second.missing {
-            None => Findings {
-                same_count: second.same_count,
-                extra_count: second.earlier_count + second.other_count,
-                ..Findings::default()
-            },
-            Some(_) => findings,
-        })
+        if let Some((originals, copies)) = by_ends.filter(|_| self.copies_end.is_some())
+            && let Some(findings) = self.whole_after(originals, copies).await?
+        {
+            return Ok(findings);
+        }
+        if !is_target_cut {
+            return Ok(findings);
+        }
+        let whole = self.whole_after(self.count_before_first_copy().await?, 0);
+        Ok(whole.await?.unwrap_or(findings))
+    }
+
+    /// The findings without the first records of the logs, unless a record is missing.
+    async fn whole_after(&self, source_count: u64, target_count: u64) -> Result<Option<Findings>> {
+        let (compared, _left_count) = self.compare_after(source_count, target_count).await?;
+        Ok(compared.missing.is_none().then(|| Findings {
+            same_count: compared.same_count,
+            extra_count: compared.earlier_count + compared.other_count,
+            ..Findings::default()
+        }))
     }
 
     /// Compares the logs without their first records. Also returns how many records of the source were not found.
@@ -237,7 +258,7 @@ impl Logs<'_> {
 
     /// Compaction runs at other times in each cluster, so only the newest record of each key is compared. Keys that are
     /// written to meanwhile are left out.
-    async fn by_key(&self) -> Result<Findings> {
+    async fn by_key(&self, is_expiring: bool) -> Result<Findings> {
         let mut keys = Keys::default();
         let mut copies = self.copies(self.there.clone());
         while let Some(copy) = copies.next().await? {
@@ -257,10 +278,11 @@ impl Logs<'_> {
         let mut findings = Findings::default();
         for key in keys.all.values().filter(|key| key.offset < self.copied_end) {
             match (key.original, key.copy) {
-                (NO_VALUE, NO_VALUE) => {}
+                (NO_RECORD | TOMBSTONE, NO_RECORD | TOMBSTONE) => {}
                 (original, copy) if original == copy => findings.same_count += 1,
-                (NO_VALUE, _) => findings.extra_count += u64::from(self.here.start == 0),
-                (_, NO_VALUE) if self.there.start > 0 => {}
+                (NO_RECORD, _) if is_expiring && self.here.start > 0 => {}
+                (NO_RECORD, _) => findings.extra_count += 1,
+                (_, NO_RECORD) if is_expiring && self.there.start > 0 => {}
                 _ => {
                     findings.missing =
                         Some(findings.missing.map_or(key.offset, |it| it.min(key.offset)))
@@ -271,8 +293,9 @@ impl Logs<'_> {
     }
 }
 
-/// The digest of a tombstone, and of a key without records.
-const NO_VALUE: u64 = 0;
+/// Digests that no value has, because those are odd.
+const NO_RECORD: u64 = 0;
+const TOMBSTONE: u64 = 2;
 
 /// The keys of a partition by their hash.
 #[derive(Default)]
@@ -310,6 +333,6 @@ impl Keys {
             .all
             .entry(self.hasher.hash_one(&record.key))
             .or_default();
-        Ok((key, digest.unwrap_or(NO_VALUE)))
+        Ok((key, digest.unwrap_or(TOMBSTONE)))
     }
 }

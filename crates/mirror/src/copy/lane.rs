@@ -16,6 +16,8 @@ use crate::{Error, Result};
 const HELD_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// A broker takes any sequence from a producer that it does not know, or has forgotten after a day. It might then take
 /// the second batch after refusing the first. So several are in flight only this soon after an acknowledgement.
+/// Kafka measures that day by the times of the records, so while old ones are copied it can still forget the producer
+/// between two batches. If it refuses one just then, records are doubled; none is lost.
 const KNOWN_FOR: Duration = Duration::from_secs(10);
 
 /// The batches of a partition on their way.

@@ -11,7 +11,7 @@ use types::{Offset, TopicPartition};
 use super::lane::Lane;
 use super::resume::{Family, Known, resume};
 use crate::anchors::{Anchor, Anchors};
-use crate::board::Board;
+use crate::board::{Board, Track};
 use crate::formats::Position;
 use crate::stretch::Stretch;
 use crate::topics::Route;
@@ -151,70 +151,61 @@ impl Start {
             target_end,
             is_compacted: self.route.is_compacted,
         };
-        let begin_again = |why: &str, anchor| {
-            self.warn(why);
-            let forget = |track: &mut crate::board::Track| track.anchors = Anchors::default();
+        // Each case follows from the stored position alone, so a start after a kill compares from the same place.
+        let begin_again = |anchor| {
+            let forget = |track: &mut Track| track.anchors = Anchors::default();
             self.board.track(&self.partition, forget);
             Ok((from(anchor), -1))
         };
         let Some(position) = track.position else {
-            return Ok((from(Anchor::ORIGIN), -1));
+            return begin_again(Anchor::ORIGIN);
         };
         if target.replaces(position.target_id.as_ref()) {
-            return begin_again(
-                "its copy was created again, and is filled anew",
-                Anchor::ORIGIN,
-            );
+            self.warn("its copy was created again, and is filled anew");
+            return begin_again(Anchor::ORIGIN);
         }
-        let behind_all = |upstream| Anchor::new(upstream, target_end);
-        if source.replaces(position.source_id.as_ref()) {
-            return begin_again(
-                "it was created again; its records follow the old ones",
-                behind_all(0),
-            );
-        }
+        // MirrorMaker 2 stores only the source's offset. Its last offset sync is near that.
         let copied_end = position.copied_end();
+        let synced = track.anchors.last().map(|run| run.end());
+        let usable = synced.filter(|it| it.downstream <= target_end && copied_end > 0);
+        let anchor = position.anchor().or(usable).unwrap_or(Anchor::ORIGIN);
+        let behind_copies = Anchor::new(0, anchor.downstream.min(target_end));
+        if source.replaces(position.source_id.as_ref()) {
+            self.warn("it was created again; its records follow the old ones");
+            return begin_again(behind_copies);
+        }
+        if anchor.downstream > target_end {
+            self.warn(&format!(
+                "its copy has lost the offsets from {target_end} on; they are copied again"
+            ));
+            let earlier = track.anchors.before_downstream(target_end);
+            return Ok((from(earlier.unwrap_or(Anchor::ORIGIN)), -1));
+        }
+        // The epoch is that of the last record. The markers after it may be of a later one, and are read again.
         let leader_epoch = position.leader_epoch.unwrap_or(-1);
         if let Some(end) = self.epoch_end(source, leader_epoch).await?
             && end < copied_end
         {
-            let why =
-                format!("the source has lost its records from offset {end} on; their copies stay");
-            return begin_again(&why, behind_all(end));
+            if synced.is_some_and(|it| end < it.upstream && it.downstream <= anchor.downstream) {
+                self.warn(&format!(
+                    "the source has lost its records from offset {end} on; their copies stay"
+                ));
+            }
+            return Ok((from(Anchor::new(end, anchor.downstream)), leader_epoch));
         }
         if self.doubts.is_out_of_range && self.ends_before(copied_end, source_bounds).await? {
-            let why =
-                format!("the source ends before offset {copied_end}, and is copied from its start");
-            return begin_again(&why, behind_all(0));
+            self.warn(&format!(
+                "the source ends before offset {copied_end}, and is copied from its start"
+            ));
+            return begin_again(behind_copies);
         }
-        let earlier = || {
-            track
-                .anchors
-                .before_downstream(target_end)
-                .unwrap_or(Anchor::ORIGIN)
-        };
-        Ok(match position.anchor() {
-            Some(anchor) if anchor.downstream <= target_end => (from(anchor), leader_epoch),
-            Some(_) => {
-                self.warn(&format!(
-                    "its copy has lost offsets from {target_end} on; they are copied again"
-                ));
-                (from(earlier()), -1)
-            }
-            // MirrorMaker 2 wrote the position. Its last offset sync says where that is in the target.
-            None => {
-                let last = track.anchors.last().map(|run| run.end());
-                let last = last.filter(|it| it.downstream <= target_end && copied_end > 0);
-                let known = from(last.unwrap_or(Anchor::ORIGIN));
-                (
-                    Known {
-                        copied_end,
-                        ..known
-                    },
-                    -1,
-                )
-            }
-        })
+        Ok((
+            Known {
+                copied_end,
+                ..from(anchor)
+            },
+            leader_epoch,
+        ))
     }
 
     /// Where the records of this leader epoch end, if there has been an election since.

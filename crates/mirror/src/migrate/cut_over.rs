@@ -1,22 +1,23 @@
 //! The end of a migration.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::QuotaFilter;
+use client::admin::{QuotaFilter, QuotaListing};
 use tokio::time::{Instant, sleep};
 
-use super::{DONE, LOOK_EVERY, Look, Migration, Progress, gate};
+use super::{LOOK_EVERY, Look, Migration, Progress, gate};
 use crate::board::Board;
 use crate::flow::Work;
 use crate::groups::{self, Existing, Group, Translator};
 use crate::topics::configs::Stage;
 use crate::verify::verify;
-use crate::{Error, Result, acls, topics};
+use crate::{Error, Result, Side, acls, topics};
 
 /// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all refuse records.
 const CLOSING_TAKES: Duration = Duration::from_secs(2);
+/// With fewer offsets left, it is the producers that a cut-over waits for, not the copying.
+const BEHIND_MAX: i64 = 100_000;
 
 /// How a migration ends.
 #[derive(Clone, Copy, Debug)]
@@ -90,12 +91,12 @@ impl Migration {
         self.configure(board, &later, Stage::TakenOver).await?;
         summary.quota_count = self.copy_quotas().await?;
         if self.copies_acls {
-            let listing = acls::list(&pair.source).await?;
-            let all: BTreeSet<_> = listing.into_iter().flat_map(|it| it.acls).collect();
+            let (all, _unknown_count) = self.acls().await?;
             acls::create(&pair.target, &all).await?;
             summary.acl_count = all.len();
         }
-        self.note_end(DONE).await?;
+        self.note_moved(&topics::source_names(&later.listed), true)
+            .await?;
         Ok(summary)
     }
 
@@ -106,25 +107,20 @@ impl Migration {
         board: &Board,
         progress: &dyn Fn(Progress),
     ) -> Result<(Look, Vec<Group>)> {
+        let mut quiet_for = how.quiet_for;
         loop {
-            let rest = self.wait_for_rest(how.quiet_for, board, progress).await?;
+            let (look, groups) = self.wait_for_rest(quiet_for, board, progress).await?;
             if !how.closes_source {
-                return Ok(rest);
+                return Ok((look, groups));
             }
-            let (look, _groups) = rest;
             self.configure(board, &look, Stage::Copying).await?;
-            gate::close(&self.pair, &look.listed).await?;
-            board.tell("the topics of the source are closed for records".to_owned());
-            sleep(CLOSING_TAKES).await;
-            let later = self.look(board).await?;
-            if later.ends == look.ends && later.left_count == 0 {
-                return self.wait_for_rest(Duration::ZERO, board, progress).await;
+            if gate::close_further(&self.pair, &look.listed, board).await? == 0 {
+                board.tell("the topics of the source are closed for records".to_owned());
+                return Ok((look, groups));
             }
-            // A closed topic takes no markers either, so a transaction that has just begun could not end.
-            gate::open(&self.pair, &later.listed).await?;
-            board.warn(
-                "a producer wrote just before; the topics of the source are open again".to_owned(),
-            );
+            progress(Progress::Waiting("the topics to close".to_owned()));
+            sleep(CLOSING_TAKES).await;
+            quiet_for = Duration::ZERO;
         }
     }
 
@@ -148,6 +144,12 @@ impl Migration {
                         .find(|(now, before)| now != before);
                     written_to = changed.map(|(now, _)| Arc::clone(&now.0.topic));
                     (ends, since) = (look.ends.clone(), Instant::now());
+                }
+                if look.open.is_some() {
+                    board.on_outcome(
+                        "letting a transaction end",
+                        gate::admit_markers(&self.pair, &look.listed).await,
+                    );
                 }
                 let is_quiet = since.elapsed() >= quiet_for;
                 let waiting = |what: String| Progress::Waiting(what);
@@ -220,27 +222,27 @@ impl Migration {
         Ok(same_count)
     }
 
+    /// A limit that the target has already stays.
     async fn copy_quotas(&self) -> Result<usize> {
-        let (listing, target) = (self.quotas().await?, &self.pair.target);
-        for (clients, kind, limit) in listing.quotas.iter() {
-            let altered = target
-                .admin
-                .alter_quota(clients, &[(kind, Some(limit))], false)
-                .await;
-            altered.map_err(target.blame())?;
+        let target = &self.pair.target;
+        let (here, there) = (quotas(&self.pair.source).await?, quotas(target).await?);
+        for (clients, kind, limit) in here.quotas.iter() {
+            if there.quotas.get(clients, kind).is_none() {
+                let altered = target
+                    .admin
+                    .alter_quota(clients, &[(kind, Some(limit))], false)
+                    .await;
+                altered.map_err(target.blame())?;
+            }
         }
-        Ok(listing.quotas.iter().count())
-    }
-
-    /// Brokers before 2.6 do not tell their quotas.
-    pub(super) async fn quotas(&self) -> Result<client::admin::QuotaListing> {
-        let source = &self.pair.source;
-        match source.admin.describe_quotas(&QuotaFilter::default()).await {
-            Err(client::Error::Unsupported { .. }) => Ok(client::admin::QuotaListing::default()),
-            listing => listing.map_err(source.blame()),
-        }
+        Ok(here.quotas.iter().count())
     }
 }
 
-/// With fewer offsets left, it is the producers that a cut-over waits for, not the copying.
-const BEHIND_MAX: i64 = 100_000;
+/// Brokers before 2.6 do not tell their quotas.
+pub(super) async fn quotas(side: &Side) -> Result<QuotaListing> {
+    match side.admin.describe_quotas(&QuotaFilter::default()).await {
+        Err(client::Error::Unsupported { .. }) => Ok(QuotaListing::default()),
+        listing => listing.map_err(side.blame()),
+    }
+}

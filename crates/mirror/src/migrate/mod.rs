@@ -9,10 +9,12 @@ mod cut_over;
 mod gate;
 mod plan;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Client, IsolationLevel, OffsetSpec};
+use serde_json::{Value, json};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use types::{Offset, TopicPartition};
@@ -21,18 +23,18 @@ use crate::board::Board;
 use crate::flow::{Seat, Work};
 use crate::journal::{self, Past, Pen};
 use crate::pair::partitions_of;
+use crate::records::Item;
 use crate::settings::names::{Naming, Renamed};
 use crate::settings::{Choice, OwnTopics, Patterns, Purpose, Rules};
 use crate::topics::{self, Listed};
 use crate::{Error, Listener, Pair, Result, Side};
 pub use cut_over::{CutOver, Summary};
+pub use gate::Reopened;
 pub use plan::Plan;
 
-/// Under this key the topic of positions says whether the cut-over is done. Kafka Connect would take it for the position of a
-/// connector that it does not run.
-const END_KEY: &[u8] = br#"["RaudalMigration",{}]"#;
-const DONE: &[u8] = br#"{"done":true}"#;
-const NOT_DONE: &[u8] = br#"{"done":false}"#;
+/// The topic of positions says under this name which topics have moved. Kafka Connect would take it for a connector that
+/// it does not run.
+const MOVED: &str = "RaudalMigration";
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Where a migration is.
@@ -133,8 +135,8 @@ impl Migration {
         let running = async {
             seat.take(&board).await?;
             // The process that this one has waited for may have finished the move.
-            if self.is_done().await? {
-                return Err(Error::State("the cut-over is done already".to_owned()));
+            if let Some(topic) = self.moved().await?.first() {
+                return Err(Error::State(format!("{topic} has moved already")));
             }
             let moving = async {
                 let started = work.insert(Work::start(&self.pair, &board).await?);
@@ -161,16 +163,15 @@ impl Migration {
         outcome.transpose()
     }
 
-    /// Takes the cut-over back: the source's topics take records again. Returns how many were closed.
+    /// Takes the cut-over back: the source's topics take records again.
     ///
     /// # Errors
     /// A cluster cannot be reached, or refuses.
-    pub async fn reopen(&self) -> Result<usize> {
-        let count = gate::open(&self.pair, &topics::list(&self.pair).await?).await?;
-        if self.is_done().await? {
-            self.note_end(NOT_DONE).await?;
-        }
-        Ok(count)
+    pub async fn reopen(&self) -> Result<Reopened> {
+        let pair = &self.pair;
+        let reopened = gate::open(&pair.source, Some(&pair.target), &pair.rules.topics).await?;
+        self.note_moved(&self.moved().await?, false).await?;
+        Ok(reopened)
     }
 
     /// Tells how much is left, for as long as it is polled.
@@ -221,11 +222,24 @@ impl Migration {
         })
     }
 
-    async fn is_done(&self) -> Result<bool> {
-        let mut is_done = false;
-        let see = |item: crate::records::Item| {
-            if item.record.key.as_deref() == Some(END_KEY) {
-                is_done = item.record.value.as_deref() == Some(DONE);
+    /// The chosen topics whose cut-over is done, by name.
+    async fn moved(&self) -> Result<Vec<String>> {
+        let mut moved = BTreeSet::new();
+        let see = |item: Item| {
+            let key = item
+                .record
+                .key
+                .and_then(|key| serde_json::from_slice::<Value>(&key).ok());
+            let key = key.filter(|key| key[0] == MOVED);
+            let value = item
+                .record
+                .value
+                .and_then(|it| serde_json::from_slice::<Value>(&it).ok());
+            if let Some(topic) = key.as_ref().and_then(|key| key[1]["topic"].as_str()) {
+                match value.is_some_and(|value| value["moved"] == true) {
+                    true => moved.insert(topic.to_owned()),
+                    false => moved.remove(topic),
+                };
             }
         };
         journal::read(
@@ -234,13 +248,31 @@ impl Migration {
             see,
         )
         .await?;
-        Ok(is_done)
+        Ok(moved
+            .into_iter()
+            .filter(|it| topics::is_chosen(&self.pair, it))
+            .collect())
     }
 
-    async fn note_end(&self, value: &'static [u8]) -> Result<()> {
+    async fn note_moved(&self, topics: &[String], has_moved: bool) -> Result<()> {
+        let entry = |topic| {
+            let (key, value) = (
+                json!([MOVED, {"topic": topic}]),
+                json!({"moved": has_moved}),
+            );
+            (key.to_string().into(), value.to_string().into())
+        };
         let pen = Pen::new(&self.pair.target, &self.pair.rules.own_topics.positions)?;
-        pen.write(vec![(END_KEY.into(), value.into())]).await
+        pen.write(topics.iter().map(entry).collect()).await
     }
+}
+
+/// Opens the source's topics while the target cannot be asked, which knows their former limits.
+///
+/// # Errors
+/// The source cannot be reached, or refuses.
+pub async fn reopen_alone(source: Client, topics: &Choice) -> Result<Reopened> {
+    gate::open(&Side::new("kafka", source), None, topics).await
 }
 
 /// The source at one moment.

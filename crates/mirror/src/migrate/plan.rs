@@ -1,12 +1,15 @@
 //! What a migration would move, what it would leave behind, and what stands in its way. Nothing is changed.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use client::IsolationLevel;
 use client::admin::GroupType;
+use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
 use types::TopicPartition;
 
 use super::Migration;
+use super::cut_over::quotas;
 use crate::copy::Family;
 use crate::records::Batches as _;
 use crate::stretch::Stretch;
@@ -36,7 +39,7 @@ impl Migration {
     /// # Errors
     /// A cluster cannot be reached, or does not tell.
     pub async fn plan(&self) -> Result<Plan> {
-        let (groups, quotas) = (self.groups().await?, self.quotas().await?);
+        let (groups, quotas) = (self.groups().await?, quotas(&self.pair.source).await?);
         let mut plan = Plan {
             topics: topics::plan(&self.pair).await?,
             groups: groups
@@ -54,11 +57,12 @@ impl Migration {
                 quotas.unknown_count
             ));
         }
-        match self.is_done().await? {
-            true => plan
-                .obstacles
-                .push("the cut-over is done already".to_owned()),
-            false => self.check_topics(&mut plan).await?,
+        match &self.moved().await?[..] {
+            [] => self.check_topics(&mut plan).await?,
+            [first, more @ ..] => plan.obstacles.push(format!(
+                "the cut-over of {first} and {} more topics is done; leave them out, or `kcli migrate reopen` takes it back",
+                more.len()
+            )),
         }
         self.check_acls(&mut plan).await?;
         self.check_the_rest(&mut plan).await?;
@@ -123,12 +127,28 @@ impl Migration {
             plan.remarks.push("rules of access stay behind".to_owned());
             return Ok(());
         }
-        let listing = acls::list(&self.pair.source).await?.unwrap_or_default();
-        plan.acl_count = listing.acls.len();
-        if listing.unknown_count > 0 {
-            let count = listing.unknown_count;
+        let (all, unknown_count) = self.acls().await?;
+        plan.acl_count = all.len();
+        if unknown_count > 0 {
             plan.obstacles.push(format!(
-                "rules of access that cannot be read: {count}; or add --without-acls"
+                "rules of access that cannot be read: {unknown_count}; add --without-acls"
+            ));
+        }
+        let (source, target) = (&self.pair.source, &self.pair.target);
+        let here = source.client().all_topics().await.map_err(source.blame())?;
+        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let is_of_others = |name: &&Arc<str>| {
+            !here.topics.contains_key(*name)
+                && !name.starts_with('_')
+                && !self.pair.rules.naming.is_internal(name)
+        };
+        let others: Vec<&Arc<str>> = there.topics.keys().filter(is_of_others).collect();
+        let mut allowing = all.iter().filter(|acl| acl.permission == Permission::Allow);
+        let widening =
+            allowing.find_map(|acl| Some((acl, others.iter().find(|name| may_reach(acl, name))?)));
+        if let Some((acl, name)) = widening {
+            plan.obstacles.push(format!(
+                "the rule `{acl}` would also hold for {name}, which only the target has; add --without-acls"
             ));
         }
         if plan.acl_count > 0 && acls::list(&self.pair.target).await?.is_none() {
@@ -139,6 +159,24 @@ impl Migration {
             );
         }
         Ok(())
+    }
+
+    /// The source's rules, except those that name a topic or a group which stays; and how many cannot be read.
+    pub(super) async fn acls(&self) -> Result<(BTreeSet<Acl>, usize)> {
+        let (listing, rules) = (
+            acls::list(&self.pair.source).await?.unwrap_or_default(),
+            &self.pair.rules,
+        );
+        let moves = |acl: &Acl| match acl.resource {
+            _ if acl.pattern == PatternKind::Prefixed || &*acl.name == "*" => true,
+            ResourceKind::Topic => rules.topics.has(&acl.name),
+            ResourceKind::Group => rules.groups.has(&acl.name),
+            _ => true,
+        };
+        Ok((
+            listing.acls.into_iter().filter(moves).collect(),
+            listing.unknown_count,
+        ))
     }
 
     /// What Kafka's protocol does not hand out.
@@ -172,5 +210,18 @@ impl Migration {
             ));
         }
         Ok(())
+    }
+}
+
+/// Whether a rule may give access to this topic. A user who may alter the cluster may make any rule.
+fn may_reach(acl: &Acl, topic: &str) -> bool {
+    match (acl.resource, acl.pattern) {
+        (ResourceKind::Cluster, _) => matches!(
+            acl.operation,
+            Operation::All | Operation::Alter | Operation::ClusterAction
+        ),
+        (ResourceKind::Topic, PatternKind::Literal) => ["*", topic].contains(&&*acl.name),
+        (ResourceKind::Topic, PatternKind::Prefixed) => topic.starts_with(&*acl.name),
+        _ => false,
     }
 }

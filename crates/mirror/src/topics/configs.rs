@@ -6,8 +6,9 @@ use client::admin::{AlterOp, ConfigEntry, ConfigSource};
 
 use crate::settings::{Purpose, Rules};
 
-/// With a limit of 0 a topic takes no records. A migration closes the source's topics in this way.
 pub(crate) const SIZE_LIMIT: &str = "max.message.bytes";
+/// A migration closes the source's topics with these limits: first to the size of a transaction's marker, then wholly.
+pub(crate) const NARROW: &str = "78";
 pub(crate) const CLOSED: &str = "0";
 const TIME_TYPE: &str = "message.timestamp.type";
 /// A broker refuses records whose time is further from its clock. Copies have passed that check long ago.
@@ -76,7 +77,7 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &Rules, stage: Stage) -> Wish<'a> {
     };
     let is_copying = stage == Stage::Copying;
     match entry.source {
-        _ if name == SIZE_LIMIT && value == CLOSED => Wish::Any,
+        _ if name == SIZE_LIMIT && [NARROW, CLOSED].contains(&value) => Wish::Any,
         _ if is_copying && TIME_LIMITS.contains(&name) => Wish::Effective(NO_LIMIT),
         _ if is_copying && is_migration && name == TIME_TYPE => Wish::Effective("CreateTime"),
         ConfigSource::Topic => Wish::Own(value),
@@ -129,12 +130,24 @@ pub(super) fn changes(
         };
         Some((entry.name.clone(), operation))
     };
-    source.iter().filter_map(change).collect()
+    // Brokers before 3.6 have no limits for times, and their copies need none.
+    let is_newer =
+        |it: &&ConfigEntry| TIME_LIMITS.contains(&&*it.name) && value(source, &it.name).is_none();
+    let newer = target
+        .iter()
+        .filter(is_newer)
+        .filter(|_| stage == Stage::Copying);
+    source.iter().chain(newer).filter_map(change).collect()
 }
 
 /// The value of a key.
 pub(crate) fn value<'a>(entries: &'a [ConfigEntry], key: &str) -> Option<&'a str> {
     entries.iter().find(|it| it.name == key)?.value.as_deref()
+}
+
+/// Whether retention deletes records.
+pub(crate) fn is_expiring(entries: &[ConfigEntry]) -> bool {
+    value(entries, "cleanup.policy").is_some_and(|policy| policy.contains("delete"))
 }
 
 pub(crate) fn is_compacted(entries: &[ConfigEntry]) -> bool {

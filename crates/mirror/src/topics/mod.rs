@@ -34,6 +34,8 @@ pub(crate) type Routes = BTreeMap<Arc<str>, Route>;
 /// What the copier has to know of a topic and its copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Route {
+    /// Of the topic and of its copy. With another one the partitions start again, also those at rest.
+    pub(crate) ids: (Uuid, Uuid),
     pub(crate) partition_count: i32,
     pub(crate) is_compacted: bool,
     pub(crate) batch_bytes_max: usize,
@@ -213,7 +215,12 @@ pub(crate) async fn prepare(
                 alter(target, board, &topic.remote, changes, &mut there).await?;
             }
             let limit = configs::value(&there, SIZE_LIMIT).and_then(|it| it.parse().ok());
+            let copy = match &topic.target {
+                Some(copy) => Some(Arc::clone(copy)),
+                None => target.topic(&topic.remote).await?,
+            };
             Ok(Route {
+                ids: (topic.source.id, copy.map_or(Uuid::ZERO, |it| it.id)),
                 partition_count: count,
                 is_compacted: configs::is_compacted(&here) || configs::is_compacted(&there),
                 batch_bytes_max: limit.unwrap_or(usize::MAX),

@@ -1,7 +1,7 @@
 //! `kcli migrate run --from` and `reopen`.
 
 use client::{Client, Security, Settings};
-use mirror::migrate::{CutOver, Migration, Progress, Summary};
+use mirror::migrate::{CutOver, Migration, Progress, Summary, reopen_alone};
 use mirror::settings::{Choice, Patterns};
 
 use super::{Live, Run};
@@ -9,12 +9,20 @@ use crate::cmd::mirror::to_terminal;
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, fact};
+use crate::output::{Facts, Page, Report, fact, note};
 use crate::progress::Line;
 use crate::sources::Sources;
 
 /// Connects to both clusters.
 pub(super) async fn connect(live: &Live, context: &Context) -> Result<Migration> {
+    let choices = choices(live)?;
+    let source = kafka(live, context).await?;
+    let target = context.client().await?;
+    Ok(Migration::new(source, target, choices, !live.without_acls))
+}
+
+/// The topics and the groups that move.
+fn choices(live: &Live) -> Result<(Choice, Choice)> {
     let patterns = |option: &str, given: &Option<String>, default: &str| {
         let parsed = Patterns::parse(given.as_deref().unwrap_or(default));
         parsed.map_err(|why| Failure::usage(format!("{option}: {why}")))
@@ -27,14 +35,7 @@ pub(super) async fn connect(live: &Live, context: &Context) -> Result<Migration>
         included: patterns("--groups", &live.groups, ".*")?,
         excluded: Patterns::default(),
     };
-    let source = kafka(live, context).await?;
-    let target = context.client().await?;
-    Ok(Migration::new(
-        source,
-        target,
-        (topics, groups),
-        !live.without_acls,
-    ))
+    Ok((topics, groups))
 }
 
 /// The login for Raudal is never sent to Kafka.
@@ -154,9 +155,9 @@ fn report(summary: &Summary) -> Report {
     Report::new(&json, Page::default().facts(shown))
 }
 
-/// Opens Kafka's topics again.
+/// Opens Kafka's topics again, also while Raudal is down.
 pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
-    let migration = connect(live, context).await?;
+    let (choices, source) = (choices(live)?, kafka(live, context).await?);
     if context.is_dry_run {
         context.remark("nothing was opened (--dry-run)");
         return Ok(());
@@ -164,9 +165,25 @@ pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
     context
         .confirm("open Kafka's topics again; what was written to Raudal since is not copied back")
         .await?;
-    let count = migration.reopen().await?;
+    let reopened = match context.client().await {
+        Ok(target) => {
+            Migration::new(source, target, choices, false)
+                .reopen()
+                .await?
+        }
+        Err(failure) if failure.exit == Exit::Unreachable => {
+            note(&format!("warning: {failure}"));
+            reopen_alone(source, &choices.0).await?
+        }
+        Err(failure) => return Err(failure),
+    };
     let (json, shown) = Facts::default()
-        .with("topics opened", "opened", fact(count))
+        .with("topics opened", "opened", fact(reopened.count))
+        .with(
+            "former max.message.bytes unknown",
+            "withoutLimit",
+            fact(&reopened.without_limit),
+        )
         .into_parts();
     context
         .output

@@ -1,0 +1,84 @@
+"""What each program's own process spends on copying the same records, at the same time, between two lone brokers of Raudal."""
+
+import contextlib
+import dataclasses
+import json
+import random
+import statistics
+
+from confluent_kafka import Producer
+
+from .. import cluster, proc
+from . import records
+from .programs import Program, Tools, running, say, wait_for
+
+# With larger batches than its default, MirrorMaker 2 is as cheap as it gets.
+FILE = """\
+clusters = {alias}, B
+{alias}.bootstrap.servers = {source}
+B.bootstrap.servers = {target}
+{alias}->B.enabled = true
+B.producer.batch.size = 262144
+B.producer.linger.ms = 20
+B.producer.compression.type = {codec}
+"""
+OWN_TOPICS = ["", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."]
+PARTITIONS = 6
+RECORD_COUNT = 500_000
+# The first rounds warm the JVM, and do not count.
+WARM_ROUNDS, ROUNDS = 3, 3
+# Bytes of a record, bytes of a batch, codec.
+SHAPES = [(1000, 16_384, "none"), (1000, 262_144, "lz4"), (100, 1000, "none")]
+
+
+def run(tools: Tools) -> None:
+    say(json.dumps(proc.describe()))
+    for shape in SHAPES:
+        with contextlib.ExitStack() as stack:
+            source, target = (stack.enter_context(lone(tools, name)).bootstrap for name in ("source", "target"))
+            records.create(source, "events", partitions=PARTITIONS)
+            programs = {}
+            for alias, make in (("ours", tools.ours), ("theirs", tools.theirs)):
+                file = tools.work / f"{alias}.properties"
+                factors = "".join(f"{topic}replication.factor = 1\n" for topic in OWN_TOPICS)
+                file.write_text(FILE.format(alias=alias, source=source, target=target, codec=shape[2]) + factors)
+                program = dataclasses.replace(make(file, "B"), log=tools.work / f"{alias}.log")
+                programs[alias] = stack.enter_context(running(program))
+            rounds = [one_round(shape, programs, source, target) for _ in range(WARM_ROUNDS + ROUNDS)]
+            report(shape, rounds[WARM_ROUNDS:], programs)
+
+
+def lone(tools: Tools, name: str) -> contextlib.AbstractContextManager[cluster.Cluster]:
+    (tools.work / name).mkdir(exist_ok=True)
+    return cluster.running(tools.raudal, tools.work / name, count=1, properties="group.initial.rebalance.delay.ms=0\n")
+
+
+def one_round(shape: tuple[int, int, str], programs: dict[str, Program], source: str, target: str) -> list[float]:
+    """Writes records while both programs copy them. Returns the MB for each second of CPU of each."""
+    record_bytes, batch_bytes, codec = shape
+    before = [proc.exact_cpu_seconds(it.process.pid) for it in programs.values()]
+    producer = Producer(records.settings(source, batch_size=batch_bytes, linger_ms=20, compression_type=codec))
+    # Half of each value is random.
+    values = [random.randbytes(record_bytes // 2).ljust(record_bytes) for _ in range(5000)]
+    for number in range(RECORD_COUNT):
+        if number % 10_000 == 0:
+            producer.poll(0)
+            wait_for("room in the producer", lambda: producer.flush(0) < 50_000)
+        producer.produce("events", values[number % len(values)], partition=number // 1000 % PARTITIONS)
+    producer.flush()
+    count = sum(records.ends(source, "events", PARTITIONS))
+    for alias in programs:
+        wait_for(f"the copy of {alias}", lambda: sum(records.ends(target, f"{alias}.events", PARTITIONS)) >= count)
+    after = [proc.exact_cpu_seconds(it.process.pid) for it in programs.values()]
+    return [RECORD_COUNT * record_bytes / 1e6 / (end - start) for start, end in zip(before, after)]
+
+
+def report(shape: tuple[int, int, str], rounds: list[list[float]], programs: dict[str, Program]) -> None:
+    ours, theirs = (statistics.median(column) for column in zip(*rounds))
+    ratios = sorted(a / b for a, b in rounds)
+    memory = [round(proc.rss_bytes(it.process.pid, "VmHWM:") / 1e6) for it in programs.values()]
+    say(
+        f"records of {shape[0]} B in batches of {shape[1]:,} B, {shape[2]}: MB a CPU second: kcli {ours:,.0f}, "
+        f"MirrorMaker 2 {theirs:,.0f}, ratio {statistics.median(ratios):.1f} ({ratios[0]:.1f} to {ratios[-1]:.1f}); "
+        f"MB of memory: {memory[0]} and {memory[1]}"
+    )

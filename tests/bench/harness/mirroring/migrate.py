@@ -1,0 +1,94 @@
+"""A Kafka under load moves to Raudal. kcli and a broker of each cluster are killed on the way."""
+
+import contextlib
+import time
+
+from confluent_kafka import KafkaError, Producer
+
+from .. import cluster
+from . import records
+from .kills import SERVERS
+from .programs import Program, Tools, check, running, say, wait_for
+
+RULES = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
+TOPICS = {
+    "orders": {"message.timestamp.type": "LogAppendTime", "max.message.bytes": "2000000"},
+    "payments": {},
+    "prices": {"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0.01"},
+}
+# The copies have to keep their records for ever too, although no topic says so.
+OF_KAFKA = "log.retention.hours=-1\nlog.cleaner.backoff.ms=1000\n"
+
+
+def run(tools: Tools) -> None:
+    with contextlib.ExitStack() as stack:
+        kafka = stack.enter_context(cluster.running(tools.kafka, tools.work, properties=SERVERS + RULES + OF_KAFKA))
+        raudal = stack.enter_context(cluster.running(tools.raudal, tools.work, properties=SERVERS + RULES))
+        old, new = kafka.bootstrap, raudal.bootstrap
+        for topic, configs in TOPICS.items():
+            records.create(old, topic, configs)
+        tools.run("-b", old, "acl", "create", "ana", "read", "topic", "orders")
+        tools.run("-b", old, "quota", "create", "user", "ana", "produce=1MiB")
+        migrate = ["-b", new, "migrate", "run", "--from", old]
+        writers = [
+            records.Writer(old, "orders"),
+            records.Writer(old, "payments", is_transactional=True),
+            records.Writer(old, "prices", key_count=2000),
+        ]
+        with records.writing(*writers):
+            time.sleep(15)
+            before = {topic: records.read_as_group(old, f"of-{topic}", topic, 3333) for topic in ("orders", "payments")}
+            tools.run("-b", new, "migrate", "plan", "--from", old)
+            with running(Program("kcli", [str(tools.kcli), *migrate], tools.work / "migrate.log")) as copying:
+                strike(copying, kafka, raudal)
+            say(copying.log.read_text().rstrip())
+        tools.run(*migrate, "--cut-over", "--quiet-for", "3s", "--yes")
+        compare(old, new)
+        for topic, part in before.items():
+            after = records.read_as_group(new, f"of-{topic}", topic, 10**9)
+            say(records.check_read_once(f"group of-{topic} in Kafka and Raudal", [part, after], records.read(old, topic)))
+        check(refusal(old) == KafkaError.MSG_SIZE_TOO_LARGE, "Kafka still takes records")
+        check(refusal(new) is None, "Raudal takes no records")
+        say("a late producer: Kafka refuses its record, Raudal takes it")
+        settings = tools.run("-b", new, "config", "describe", "topic/orders")
+        check(all(word in settings for word in ("LogAppendTime", "retention.ms")), "settings are missing")
+        check("ana" in tools.run("-b", new, "acl", "list") and "ana" in tools.run("-b", new, "quota", "list"), "no ana")
+        tools.run(*migrate, status=1)
+        tools.run("-b", new, "migrate", "reopen", "--from", old, "--yes")
+        wait_for("Kafka to take records again", lambda: refusal(old) is None, 30)
+
+
+def strike(copying: Program, *clusters: cluster.Cluster) -> None:
+    def wait_for_copying() -> None:
+        before = records.ends(clusters[1].bootstrap, "orders")
+        wait_for("records", lambda: all(a > b + 300 for a, b in zip(records.ends(clusters[1].bootstrap, "orders"), before)))
+
+    for one in clusters:
+        wait_for_copying()
+        say(f"kill -9 broker 2 of {one.target.name}")
+        one.kill(one.nodes[1])
+        wait_for_copying()
+        one.start_node(one.nodes[1])
+        one.await_port(one.nodes[1])
+    wait_for_copying()
+    say("kill -9 kcli")
+    copying.kill()
+
+
+def compare(old: str, new: str) -> None:
+    for topic, configs in TOPICS.items():
+        originals, copies = records.read(old, topic), records.read(new, topic, "read_uncommitted")
+        if "cleanup.policy" in configs:
+            originals, copies = ([{it.key: it for it in part} for part in log] for log in (originals, copies))
+        check(originals == copies, f"{topic} differs")
+        unit = "keys with the same newest record" if "cleanup.policy" in configs else "records, the same in the same order"
+        say(f"{topic}: {sum(map(len, copies)):,} {unit}")
+
+
+def refusal(bootstrap: str) -> int | None:
+    """Writes one record; the code of the error, if it is refused."""
+    errors = []
+    producer = Producer(records.settings(bootstrap, acks=1))
+    producer.produce("orders", "late", on_delivery=lambda error, _: errors.append(error))
+    producer.flush(60)
+    return errors[0] and errors[0].code()
