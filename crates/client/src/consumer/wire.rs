@@ -8,14 +8,16 @@ use protocol::Str;
 use protocol::messages::fetch::{
     AbortedTransaction, FetchPartition, FetchRequest, FetchResponse, FetchTopic,
 };
-use protocol::records::split_batches;
-use types::{Offset, PartitionIndex, TopicPartition, Uuid};
+use protocol::records::{split_batches, upgrade_set};
+use types::{ErrorCode, Offset, PartitionIndex, TopicPartition, Uuid};
 
 use crate::metadata::{Broker, Hint, Topic};
 use crate::{Address, ConsumerConfig};
 
 /// The first version that identifies topics by id only.
 const TOPIC_IDS_SINCE: i16 = 13;
+/// How large a compressed message of the formats before Kafka 0.11 may be when it is decompressed for its conversion.
+const OLD_MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// A partition to fetch.
 #[derive(Debug)]
@@ -134,7 +136,8 @@ pub(super) fn hints(response: &FetchResponse, names: &Names) -> Vec<Hint> {
     hints
 }
 
-/// The response by partition. Topics that are not in the metadata (any more) are left out.
+/// The response by partition. Topics that are not in the metadata (any more) are left out. Messages in the formats
+/// before Kafka 0.11 become batches here, so that no reader has to know them.
 pub(super) fn answers(
     response: FetchResponse,
     names: &Names,
@@ -150,13 +153,18 @@ pub(super) fn answers(
         };
         for partition in topic.partitions {
             let key = TopicPartition::new(Arc::clone(&name), partition.partition_index);
+            let records = partition.records.map(|r| r.to_bytes()).unwrap_or_default();
+            let (error_code, records) = match upgrade_set(records, OLD_MESSAGE_BYTES_MAX) {
+                Ok(records) => (partition.error_code, records),
+                Err(_damaged) => (ErrorCode::CorruptMessage.to_wire(), Bytes::new()),
+            };
             let answer = PartitionAnswer {
                 topic_id: topic.topic_id,
-                error_code: partition.error_code,
+                error_code,
                 high_watermark: partition.high_watermark,
                 last_stable_offset: partition.last_stable_offset,
                 preferred_read_replica: partition.preferred_read_replica,
-                records: partition.records.map(|r| r.to_bytes()).unwrap_or_default(),
+                records,
                 aborted: partition.aborted_transactions.unwrap_or_default(),
             };
             answers.push((key, answer));

@@ -8,7 +8,7 @@ use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs};
 use super::batch::Batch;
 use super::compression::{self, Compression};
 use super::crc;
-use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, NO_TIMESTAMP};
+use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, NO_TIMESTAMP, TimestampType};
 use super::record::RecordHeader;
 use super::varint;
 
@@ -131,9 +131,27 @@ impl BatchBuilder {
         self
     }
 
+    /// Sets the clock from which the timestamps come.
+    pub(super) fn set_timestamp_type(&mut self, timestamp_type: TimestampType) {
+        self.header.set_timestamp_type(timestamp_type);
+    }
+
     /// Adds a record, and returns its number in the batch, beginning with 0. An error leaves the batch unchanged.
     pub fn append(
         &mut self,
+        timestamp: TimestampMs,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        headers: &[RecordHeader],
+    ) -> Result<i32, BuildError> {
+        self.append_at(self.header.record_count, timestamp, key, value, headers)
+    }
+
+    /// Adds a record whose offset may leave a gap, as compaction does. The caller sees to it that offsets grow.
+    #[inline]
+    pub(super) fn append_at(
+        &mut self,
+        offset_delta: i32,
         timestamp: TimestampMs,
         key: Option<&[u8]>,
         value: Option<&[u8]>,
@@ -153,11 +171,11 @@ impl BatchBuilder {
                     timestamp,
                     base_timestamp,
                 })?;
-        self.encode_record(timestamp_delta, index, key, value, headers)?;
+        self.encode_record(timestamp_delta, offset_delta, key, value, headers)?;
         self.push_record(index)?;
         self.header.base_timestamp = base_timestamp;
         self.header.max_timestamp = self.header.max_timestamp.max(timestamp);
-        self.header.last_offset_delta = index;
+        self.header.last_offset_delta = offset_delta;
         self.header.record_count = index + 1;
         Ok(index)
     }

@@ -8,7 +8,8 @@
 //!
 //! [`validate_for_append`] decides whether a produced batch may be appended. It checks the header, the checksum and the
 //! format of each record, once. After that the broker needs only the 61 bytes of the [`BatchHeader`], except for
-//! compaction and lookups by timestamp. Clients use [`BatchBuilder`] and [`Batch::records`].
+//! compaction and lookups by timestamp. Clients use [`BatchBuilder`] and [`Batch::records`]. Messages of the formats v0 and v1
+//! are converted before anything else looks at them: see [`upgrade_message`].
 //!
 //! All input may be malicious. Nothing here panics on it, and nothing is decompressed beyond the limit that the caller
 //! sets.
@@ -24,6 +25,7 @@ mod error;
 mod fault;
 mod filter;
 mod header;
+mod legacy;
 mod pieces;
 mod record;
 mod rewrite;
@@ -43,6 +45,7 @@ pub use header::{
     BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, NO_TIMESTAMP, TimestampType, next_sequence,
     patched_prefix,
 };
+pub use legacy::{is_legacy, size_of_first, upgrade_message, upgrade_set};
 pub use pieces::{PiecedBatch, PiecedBatches, joined, split_pieces};
 pub use record::{Record, RecordHeader, RecordIter};
 pub use rewrite::{RecompressError, header_for_producer, recompress, with_log_append_time};
