@@ -56,7 +56,7 @@ pub(super) struct Data {
     pub(super) module: String,
     pub(super) schema: String,
     pub(super) versions: Versions,
-    /// Of a key in an internal topic.
+    /// Of a key in an internal topic, or of a record in Kafka's metadata log.
     pub(super) record_type: Option<i16>,
 }
 
@@ -68,12 +68,12 @@ impl Data {
             .iter()
             .find(|field| field.cell("schema") == schema)
             .with_context(|| format!("{schema} has no fields"))?;
-        let is_key = field.cell("kind") == "coordinator-key";
+        let has_type = matches!(field.cell("kind"), "coordinator-key" | "metadata");
         Ok(Self {
             module: row.cell("module").to_owned(),
             schema: schema.to_owned(),
             versions: Versions::parse(field.cell("valid_versions"))?,
-            record_type: is_key.then(|| field.number("api_key")).transpose()?,
+            record_type: has_type.then(|| field.number("api_key")).transpose()?,
         })
     }
 }

@@ -85,6 +85,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "security",
             "metadata",
             "config",
+            "coordinator",
             "telemetry",
             "storage",
             "net",

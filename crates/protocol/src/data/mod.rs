@@ -12,6 +12,11 @@ pub mod consumer_group_target_assignment_metadata;
 pub mod consumer_protocol_assignment;
 pub mod consumer_protocol_subscription;
 pub mod group_metadata;
+pub mod kraft_access;
+pub mod kraft_broker;
+pub mod kraft_cluster;
+pub mod kraft_topic;
+pub mod kraft_voters;
 pub mod legacy_offset_commit;
 pub mod offset_commit;
 pub mod transaction_log;
@@ -45,6 +50,26 @@ macro_rules! for_each_data {
             (consumer_protocol_assignment, ConsumerProtocolAssignment)
             (transaction_log, TransactionLogKey)
             (transaction_log, TransactionLogValue)
+            (kraft_access, AccessControlEntryRecord)
+            (kraft_access, RemoveAccessControlEntryRecord)
+            (kraft_access, UserScramCredentialRecord)
+            (kraft_access, RemoveUserScramCredentialRecord)
+            (kraft_access, ClientQuotaRecord)
+            (kraft_access, DelegationTokenRecord)
+            (kraft_access, RemoveDelegationTokenRecord)
+            (kraft_broker, RegisterBrokerRecord)
+            (kraft_broker, BrokerRegistrationChangeRecord)
+            (kraft_broker, UnregisterBrokerRecord)
+            (kraft_cluster, ConfigRecord)
+            (kraft_cluster, FeatureLevelRecord)
+            (kraft_cluster, ProducerIdsRecord)
+            (kraft_cluster, ZkMigrationStateRecord)
+            (kraft_topic, TopicRecord)
+            (kraft_topic, RemoveTopicRecord)
+            (kraft_topic, PartitionRecord)
+            (kraft_topic, PartitionChangeRecord)
+            (kraft_topic, ClearElrRecord)
+            (kraft_voters, VotersRecord)
         }
     };
 }

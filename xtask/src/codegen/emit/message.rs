@@ -63,8 +63,12 @@ pub(in crate::codegen) fn data(
 fn data_impl(data: &Data, message: &Message) -> String {
     let Versions { min, max } = message.versions;
     let record_type = data.record_type.map_or_else(String::new, |record_type| {
+        let what = match message.name.ends_with("Key") {
+            true => "key",
+            false => "version",
+        };
         format!(
-            "/// The number in front of the key, which says what the record is.
+            "/// The number in front of the {what}, which says what the record is.
 pub const RECORD_TYPE: i16 = {record_type};
 "
         )
