@@ -12,6 +12,7 @@
 //! This crate does not know what brokers do with the decisions.
 
 pub mod active;
+mod adoption;
 pub mod api;
 mod controller;
 pub mod decide;
@@ -32,6 +33,7 @@ mod voters;
 /// The APIs whose requests brokers forward: those that change metadata, and those that change the quorum itself.
 pub const FORWARDED: [&[protocol::ApiKey]; 2] = [api::APIS, voters::APIS];
 
+pub use adoption::Adopted;
 pub use controller::{BoundListener, Controller, ControllerOptions};
 pub use decide::FirstUser;
 pub use error::Error;

@@ -55,6 +55,8 @@ pub(crate) enum LogFormat {
 pub(crate) enum Command {
     /// Prepare the data directories of a node
     Format(Format),
+    /// Take over the data directories of a stopped Apache Kafka
+    Adopt(Adopt),
     /// Write the cluster's metadata into a file
     Backup(Backup),
     /// Say what is wrong with a configuration, without starting anything
@@ -104,6 +106,22 @@ pub(crate) struct Founding {
     /// This node joins a cluster that exists
     #[arg(short = 'N', long)]
     pub(crate) no_initial_controllers: bool,
+}
+
+/// Takes over the data directories of a stopped Apache Kafka, in place.
+///
+/// Run it on every node of the cluster, each with the configuration that Kafka had there, and then start them. It reads
+/// and verifies everything before it changes anything. If it is interrupted, run it again.
+#[derive(Debug, Args)]
+pub(crate) struct Adopt {
+    /// The node's configuration
+    #[arg(short, long, value_name = "server.properties")]
+    pub(crate) config: PathBuf,
+    #[command(flatten)]
+    pub(crate) overrides: Overrides,
+    /// Only say what would be adopted and what stands in the way, and change nothing
+    #[arg(long)]
+    pub(crate) check: bool,
 }
 
 /// Writes the metadata of the running cluster into a file.

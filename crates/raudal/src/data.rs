@@ -30,9 +30,13 @@ use last_start::LastStart;
 use remedy::folder_remedy;
 
 pub(crate) use disks::MissingDisk;
+pub(crate) use last_start::NAME as LAST_START;
 
 /// The folder in `metadata.log.dir` in which the controller keeps its store.
-const QUORUM_DIR: &str = "quorum";
+pub(crate) const QUORUM_DIR: &str = "quorum";
+
+/// The folder in `metadata.log.dir` in which every node of Apache Kafka keeps its metadata log.
+pub(crate) const KAFKA_METADATA: &str = "__cluster_metadata-0";
 
 /// The marker's name in `metadata.log.dir`.
 const MARKER: &str = "quorum.new";
@@ -93,6 +97,7 @@ impl UnopenedDirectories {
     ) -> Result<Self, Failure> {
         let deps = deps(clock);
         let paths = directories(&config);
+        refuse_kafkas(&paths, &deps)?;
         let last_start = last_start(&config, &deps);
         let found = LogDirs::identities(&paths, &deps).map_err(|error| failure(&error))?;
         if found.iter().all(Option::is_none) {
@@ -320,6 +325,27 @@ fn warn_of_closed_folders(log_dirs: &LogDirs) {
     }
 }
 
+/// Refuses the directories of Apache Kafka until they are adopted: without their metadata, all logs would be set aside.
+fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
+    // A node starts without a disk that has failed.
+    let is_kafkas = |path: &&PathBuf| has(path, KAFKA_METADATA, deps).unwrap_or(false);
+    match paths.iter().find(is_kafkas) {
+        Some(path) => Err(Failure::Data(format!(
+            "log.dirs: {} has the data of Apache Kafka ({KAFKA_METADATA}); take them over with `raudal adopt --config \
+             server.properties`, first with --check, or name an empty directory",
+            path.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Whether the directory has a file or folder of that name.
+pub(crate) fn has(directory: &Path, name: &str, deps: &LogDeps) -> Result<bool, Failure> {
+    let path = directory.join(name);
+    let exists = deps.disk.exists(&path);
+    exists.map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
+}
+
 /// Refuses to create a folder where the operator would not look for the data: on the machine's own disk in the place of
 /// another one, or under a name that contains quotes or a comment. A folder that exists is used.
 pub(crate) fn refuse_slips(config: &ServerConfig) -> Result<(), Failure> {
@@ -489,9 +515,7 @@ fn new_metadata_directory(config: &ServerConfig, deps: &LogDeps) -> Result<Direc
 }
 
 fn is_marked(metadata_path: &Path, deps: &LogDeps) -> Result<bool, Failure> {
-    let marker = metadata_path.join(MARKER);
-    let exists = deps.disk.exists(&marker);
-    exists.map_err(|error| Failure::Data(format!("{}: {error}", marker.display())))
+    has(metadata_path, MARKER, deps)
 }
 
 /// The first voters, if the node was formatted with a list of them.

@@ -4,6 +4,7 @@
 //! order, and stops them in the reverse order.
 
 mod add_scram;
+mod adopt;
 mod args;
 mod backup;
 mod between_nodes;
@@ -50,6 +51,7 @@ fn main() -> ExitCode {
             Some(file) => backup::restore::run(args, file),
             None => format::run(args),
         },
+        Some(Command::Adopt(args)) => adopt::run(args),
         Some(Command::Backup(args)) => backup::run(args),
         Some(Command::CheckConfig(args)) => check_config::run(args),
     };

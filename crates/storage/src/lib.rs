@@ -28,6 +28,7 @@
 //! Requests and error codes, replicas, the high watermark (callers pass it in), async. It keeps no threads running. All
 //! file system calls go through [`disk`].
 
+pub mod adoption;
 pub mod compact;
 pub mod config;
 mod dir_state;

@@ -17,6 +17,7 @@
 //! - a store that is missing, damaged or shorter than it was is never voted with (M4);
 //! - an entry that stands in another place than it was decided for has no effect on any node (M2).
 
+pub(crate) mod adoption;
 mod change;
 #[cfg(test)]
 mod change_tests;

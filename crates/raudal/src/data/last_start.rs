@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use storage::disk::Disk;
 
 /// Its name in `metadata.log.dir`.
-const NAME: &str = "last-start";
+pub(crate) const NAME: &str = "last-start";
 /// Far more than it ever has.
 const BYTES_MAX: u64 = 1 << 20;
 /// A folder in which a node has run has one of these.

@@ -189,7 +189,11 @@ fn check_empty(path: &Path, foreign_names: &[String], deps: &LogDeps) -> Result<
     }
 }
 
-fn write(path: &Path, identity: &MetaProperties, deps: &LogDeps) -> Result<(), Error> {
+/// Writes the identity of a directory, durably, whatever it has. The caller has its lock, or it is new.
+///
+/// # Errors
+/// The disk's.
+pub fn write(path: &Path, identity: &MetaProperties, deps: &LogDeps) -> Result<(), Error> {
     let disk = &deps.disk;
     let written = disk.create_dir(path).and_then(|()| {
         if let Some(parent) = path

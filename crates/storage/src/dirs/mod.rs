@@ -50,7 +50,7 @@ use dir::Dir;
 
 pub use cleaning::Dirty;
 pub use housekeeping::HousekeepingReport;
-pub use identity::{format, renew};
+pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
 pub use rounds::Intervals;
 pub use values::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, Restart, SharedLog};

@@ -91,6 +91,11 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
 
+    /// Opens an existing file that is only read, so that it need not be writable.
+    fn open_to_read(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        self.open(path)
+    }
+
     /// Opens a file for reading and writing, and creates it if it does not exist.
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
 

@@ -183,6 +183,11 @@ impl Disk for RealDisk {
         Ok(Arc::new(RealFile { fd }))
     }
 
+    fn open_to_read(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        let fd = open_file(path, OFlags::RDONLY)?;
+        Ok(Arc::new(RealFile { fd }))
+    }
+
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
         leave_spare()?;
         self.create_vital(path)

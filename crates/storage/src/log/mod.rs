@@ -90,7 +90,7 @@ pub use values::{
 };
 
 /// Kafka's file of leader epochs.
-const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
+pub(crate) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 
 /// The log of one partition. One thread at a time uses it (in a broker: the one that holds the partition's lock);
 /// [`LogReader`]s read without that lock.

@@ -1,0 +1,183 @@
+//! Whose the directories are: those of one stopped node of Kafka in KRaft mode, and all of them.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use config::server::ServerConfig;
+use metadata::MetadataImage;
+use rustix::fs::{Access, Mode, OFlags};
+use rustix::process::{FlockType, fcntl_getlk, geteuid};
+use storage::disk::DiskLock;
+use storage::{LogDeps, LogDirs, MetaProperties};
+
+use super::findings::Findings;
+use crate::data::{KAFKA_METADATA, LAST_START, directories, has};
+use crate::failure::Failure;
+
+/// The name that Kafka's metadata log gets. A broker of Kafka refuses a directory with such a folder.
+pub(super) const KEPT_ASIDE: &str = "kafka.metadata";
+/// What to do with a cluster in that mode.
+pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, and only a node in KRaft mode can be \
+                                    adopted; migrate it to KRaft with Kafka 3.9 first, or move the running cluster with: \
+                                    kcli migrate run";
+const LOCK: &str = ".lock";
+const META_BYTES_MAX: u64 = 1 << 20;
+
+/// The directories that Kafka has formatted.
+pub(super) struct Identities {
+    pub(super) all: Vec<(PathBuf, MetaProperties)>,
+    /// That of `metadata.log.dir`.
+    pub(super) of_metadata: MetaProperties,
+}
+
+/// Whether an adoption has come to its end here.
+pub(super) fn is_adopted(config: &ServerConfig, deps: &LogDeps) -> Result<bool, Failure> {
+    let path = &config.metadata_log_dir;
+    Ok(has(path, KEPT_ASIDE, deps)? && !has(path, KAFKA_METADATA, deps)?)
+}
+
+impl Identities {
+    /// Refuses directories that it makes no sense to read on.
+    pub(super) fn read(config: &ServerConfig, deps: &LogDeps) -> Result<Self, Failure> {
+        let paths = directories(config);
+        for path in &paths {
+            refuse_zookeeper(path, deps)?;
+            refuse_running(path)?;
+        }
+        refuse_without_metadata(config, deps)?;
+        let found = LogDirs::identities(&paths, deps);
+        let found = found.map_err(|error| Failure::Data(error.to_string()))?;
+        let mut all: Vec<(PathBuf, MetaProperties)> = Vec::new();
+        for (path, identity) in paths.into_iter().zip(found) {
+            let Some(identity) = identity else {
+                let entries = deps.disk.list(&path).unwrap_or_default();
+                if entries.iter().any(|it| it.name != "lost+found") {
+                    return Err(refused(&path, "it has files, but no meta.properties"));
+                }
+                continue;
+            };
+            let (theirs, own) = (identity.node_id, config.node_id);
+            if theirs != own {
+                let reason = format!("it belongs to node {theirs}, and node.id is {own}");
+                return Err(refused(&path, &reason));
+            }
+            if let Some((first, _)) = all.iter().find(|it| it.1.cluster_id != identity.cluster_id) {
+                let reason = format!("it belongs to another cluster than {}", first.display());
+                return Err(refused(&path, &reason));
+            }
+            all.push((path, identity));
+        }
+        let own = all.iter().find(|it| it.0 == config.metadata_log_dir);
+        let own = own.ok_or_else(|| refused(&config.metadata_log_dir, "it is not formatted"))?;
+        let of_metadata = own.1.clone();
+        Ok(Self { all, of_metadata })
+    }
+
+    /// Keeps Kafka and Raudal out until the locks are dropped.
+    pub(super) fn lock(&self, deps: &LogDeps) -> Result<Vec<Box<dyn DiskLock>>, Failure> {
+        let lock = |(path, _): &(PathBuf, _)| {
+            let lock = deps.disk.lock(&path.join(LOCK));
+            lock.map_err(|error| match error.kind() {
+                ErrorKind::WouldBlock => in_use(path, "another process"),
+                _ => refused(path, &format!("it cannot be locked: {error}")),
+            })
+        };
+        self.all.iter().map(lock).collect()
+    }
+
+    /// Looks for disks that the configuration leaves out, and for directories that are not this user's.
+    pub(super) fn judge(&self, config: &ServerConfig, image: &MetadataImage, to: &mut Findings) {
+        let registered = image.broker(config.node_id).map(|it| &it.log_dirs[..]);
+        let named = || self.all.iter().filter(|it| config.log_dirs.contains(&it.0));
+        for id in registered.unwrap_or_default() {
+            if !named().any(|(_, identity)| identity.directory_id == *id) {
+                to.obstacles.push(format!(
+                    "Kafka has used a log directory with directory.id {id}, which is not in log.dirs, or not mounted"
+                ));
+            }
+        }
+        if registered.is_some() && !config.roles.broker {
+            to.obstacles.push(
+                "this node was a broker in Kafka, and process.roles has no broker".to_owned(),
+            );
+        }
+        for (path, _) in &self.all {
+            let place = path.display();
+            let owner = rustix::fs::stat(path).map(|it| it.st_uid);
+            if let Err(error) = rustix::fs::access(path, Access::WRITE_OK) {
+                to.obstacles.push(format!(
+                    "{place} cannot be written by this user: {error}; give it to the user that runs Raudal"
+                ));
+            } else if owner.is_ok_and(|owner| owner != geteuid().as_raw()) {
+                to.notes.push(format!(
+                    "{place} belongs to another user; afterwards give it to the one that runs Raudal, with chown -R"
+                ));
+            }
+        }
+    }
+}
+
+fn refuse_zookeeper(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
+    // A file that cannot be read is reported with the identities.
+    let text = deps
+        .disk
+        .read(&path.join("meta.properties"), META_BYTES_MAX);
+    let text = text.unwrap_or_default();
+    let mut lines = text.split(|byte| *byte == b'\n');
+    match lines.any(|line| line.trim_ascii() == b"version=0") {
+        true => Err(refused(path, ZOOKEEPER)),
+        false => Ok(()),
+    }
+}
+
+/// Asks who has Java's lock, without taking it or making its file.
+fn refuse_running(path: &Path) -> Result<(), Failure> {
+    let flags = OFlags::RDONLY | OFlags::CLOEXEC;
+    let holder = rustix::fs::open(path.join(LOCK), flags, Mode::empty())
+        .and_then(|file| fcntl_getlk(file, &FlockType::WriteLock.into()));
+    match holder {
+        Ok(None) | Err(rustix::io::Errno::NOENT) => Ok(()),
+        Ok(Some(lock)) => Err(match lock.pid {
+            Some(pid) => in_use(path, &format!("process {}", pid.as_raw_nonzero())),
+            None => in_use(path, "another process"),
+        }),
+        Err(error) => Err(refused(path, &format!("{LOCK} cannot be read: {error}"))),
+    }
+}
+
+fn refuse_without_metadata(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failure> {
+    let own = &config.metadata_log_dir;
+    for path in config.log_dirs.iter().filter(|path| *path != own) {
+        if has(path, KAFKA_METADATA, deps)? {
+            let reason = format!(
+                "it has {KAFKA_METADATA}, and metadata.log.dir is {}; use the settings that Kafka had",
+                own.display()
+            );
+            return Err(refused(path, &reason));
+        }
+    }
+    let reason = if !has(own, KAFKA_METADATA, deps)? {
+        format!(
+            "it has no {KAFKA_METADATA}, so Kafka has not kept its metadata here; log.dirs and metadata.log.dir must be \
+             those that Kafka had"
+        )
+    } else if has(own, KEPT_ASIDE, deps)? {
+        format!(
+            "it was adopted, and Kafka was started on it afterwards and has made a new {KAFKA_METADATA}; move that folder \
+             away"
+        )
+    } else if has(own, LAST_START, deps)? {
+        format!("Raudal has run here, so that {KAFKA_METADATA} is outdated; move that folder away")
+    } else {
+        return Ok(());
+    };
+    Err(refused(own, &reason))
+}
+
+fn in_use(path: &Path, by: &str) -> Failure {
+    refused(path, &format!("{by} is using it; stop Kafka first"))
+}
+
+fn refused(path: &Path, reason: &str) -> Failure {
+    Failure::Data(format!("{}: {reason}", path.display()))
+}

@@ -1,0 +1,177 @@
+//! `raudal adopt`: takes over the data directories of a stopped Apache Kafka, in place.
+//!
+//! ```text
+//! check   identity ─▶ kraft ─▶ translate ─▶ logs, coordinators ─▶ report       changes no byte
+//! adopt   prepare the logs ─▶ make the quorum's store ─▶ rename Kafka's metadata log
+//! ```
+//!
+//! The rename decides. Before it no server starts on the directories, Kafka's metadata are untouched, and the command
+//! begins again from the check. After it there is nothing left to do.
+
+mod coordinators;
+mod findings;
+mod identity;
+mod kraft;
+mod logs;
+mod progress;
+mod report;
+mod state;
+mod translate;
+mod voters;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use config::server::ServerConfig;
+use controller::{Adopted, Controller};
+use rustix::fs::Mode;
+use rustix::process::umask;
+use storage::{LogDeps, MetaProperties};
+use types::{DirectoryId, SystemClock};
+
+use crate::args::Adopt;
+use crate::data::{KAFKA_METADATA, QUORUM_DIR, mark_joining, unmark};
+use crate::failure::Failure;
+use crate::format::{deps, random_uuid};
+use crate::settings;
+use findings::Findings;
+use identity::{Identities, KEPT_ASIDE, ZOOKEEPER};
+use logs::Logs;
+use progress::Progress;
+use report::say;
+
+/// What the check has found out that the adoption needs.
+struct Plan {
+    logs: Logs,
+    /// `None` unless the node is a voter.
+    store: Option<Adopted>,
+    /// Of the node's registration in Kafka.
+    broker_epoch: i64,
+}
+
+/// Checks the node's directories, and adopts them unless only the check is asked for.
+pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
+    let config = settings::load(Some(&args.config), &args.overrides.overrides);
+    let config = config.map_err(|failure| match failure {
+        Failure::Config(text) if text.contains("zookeeper.connect") => {
+            Failure::Config(format!("zookeeper.connect: {ZOOKEEPER}"))
+        }
+        other => other,
+    })?;
+    settings::check_certificates(&config)?;
+    let deps = deps(Arc::new(SystemClock::new()));
+    let place = config.metadata_log_dir.display();
+    if identity::is_adopted(&config, &deps)? {
+        // The run that has renamed it may have been killed before this.
+        sync(&config.metadata_log_dir, &deps)?;
+        say(&format!("{place} is adopted already"));
+        return Ok(());
+    }
+    let identities = Identities::read(&config, &deps)?;
+    let locks = match args.check {
+        true => Vec::new(),
+        false => identities.lock(&deps)?,
+    };
+    let plan = check(&config, &identities, &deps)?;
+    if args.check {
+        say("Nothing was changed. Without --check, this node is adopted.");
+        return Ok(());
+    }
+    let adopted = adopt(&config, &identities, plan, &deps);
+    drop(locks);
+    adopted.map_err(|failure| {
+        Failure::Data(format!(
+            "{failure}\nthe node is not adopted yet, and no record is lost: put this right, and run the command again"
+        ))
+    })?;
+    say(&format!(
+        "Node {} is adopted. Kafka's metadata log is kept in {place}/{KEPT_ASIDE}.\nWhen all nodes are adopted, start \
+         each one with: raudal {}",
+        config.node_id,
+        args.config.display()
+    ));
+    Ok(())
+}
+
+/// Reads everything, and prints what it has found.
+fn check(config: &ServerConfig, identities: &Identities, deps: &LogDeps) -> Result<Plan, Failure> {
+    let mut findings = Findings::default();
+    let kafka = kraft::read(&config.metadata_log_dir.join(KAFKA_METADATA), deps)?;
+    let cluster_id = &identities.of_metadata.cluster_id;
+    let image = translate::image(&kafka.state, cluster_id, &config.properties, &mut findings)?;
+    let voters = voters::of(config, &kafka, identities, &mut findings);
+    let store = voters.map(|voters| Adopted::new(config, &image, &voters, kafka.end));
+    let store = store.transpose().map_err(data)?;
+    let logs = Logs::survey(config, identities, &kafka, &image, deps, &mut findings)?;
+    identities.judge(config, &image, &mut findings);
+    say(&report::text(config, &kafka, &image, &logs, &findings));
+    if !findings.obstacles.is_empty() {
+        return Err(Failure::Data(
+            "this node cannot be adopted as it is; nothing was changed".to_owned(),
+        ));
+    }
+    let registration = image.broker(config.node_id);
+    Ok(Plan {
+        logs,
+        store,
+        broker_epoch: registration.map_or(-1, |broker| broker.epoch.0),
+    })
+}
+
+fn adopt(
+    config: &ServerConfig,
+    identities: &Identities,
+    plan: Plan,
+    deps: &LogDeps,
+) -> Result<(), Failure> {
+    let old_bytes = plan.logs.all().flat_map(|(_, log)| log.old_segments());
+    let old_bytes = old_bytes.map(|(bytes, _)| bytes).sum();
+    let progress = Progress::begin("converted", old_bytes, Arc::clone(&deps.clock));
+    for dir in &plan.logs.dirs {
+        let add = |bytes| progress.add(bytes);
+        let prepared = dir.kafka.prepare(&dir.logs, plan.broker_epoch, &add);
+        prepared.map_err(data)?;
+    }
+    let path = &config.metadata_log_dir;
+    if config.roles.controller {
+        // What passwords are checked with is for the server alone, which runs as the same user.
+        umask(Mode::RWXG | Mode::RWXO);
+        make_store(config, &identities.of_metadata, plan.store, deps)?;
+    }
+    let renamed = (deps.disk).rename(&path.join(KAFKA_METADATA), &path.join(KEPT_ASIDE));
+    renamed.map_err(|error| data(format!("{}: {error}", path.display())))?;
+    sync(path, deps)
+}
+
+fn make_store(
+    config: &ServerConfig,
+    identity: &MetaProperties,
+    adopted: Option<Adopted>,
+    deps: &LogDeps,
+) -> Result<(), Failure> {
+    let path = &config.metadata_log_dir;
+    // Of a try that was interrupted: the check has seen that no server has run here.
+    let removed = deps.disk.remove_dir(&path.join(QUORUM_DIR));
+    removed.map_err(|error| data(format!("{}: {error}", path.display())))?;
+    unmark(path, deps)?;
+    let mut identity = identity.clone();
+    // Kafka before 3.7 has no ids for directories.
+    if identity.directory_id == DirectoryId::ZERO {
+        identity.directory_id = DirectoryId(random_uuid());
+        storage::dirs::write_identity(path, &identity, deps).map_err(data)?;
+    }
+    let Some(adopted) = adopted else {
+        return mark_joining(path, deps);
+    };
+    let now_ms = deps.clock.wall_ms();
+    Controller::adopt(config, identity.directory_id, adopted, now_ms).map_err(data)
+}
+
+fn sync(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
+    let synced = deps.disk.sync_dir(path);
+    synced.map_err(|error| data(format!("{}: {error}", path.display())))
+}
+
+fn data(error: impl ToString) -> Failure {
+    Failure::Data(error.to_string())
+}

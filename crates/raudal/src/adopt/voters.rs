@@ -1,0 +1,66 @@
+//! Who votes in the adopted cluster: those who did in Kafka, because only a majority of them is sure to have its metadata.
+
+use std::collections::BTreeSet;
+
+use config::server::{Endpoint, Quorum, ServerConfig};
+use controller::{InitialVoter, founders};
+use protocol::data::kraft_voters::Voter;
+use types::{DirectoryId, NodeId};
+
+use super::findings::Findings;
+use super::identity::Identities;
+use super::kraft::MetadataLog;
+
+/// The voters, if this node is one of them.
+pub(super) fn of(
+    config: &ServerConfig,
+    kafka: &MetadataLog,
+    identities: &Identities,
+    findings: &mut Findings,
+) -> Option<Vec<InitialVoter>> {
+    let kafkas: BTreeSet<i32> = match &kafka.voters {
+        Some(record) => record.voters.iter().map(|it| it.voter_id).collect(),
+        None => kafka.static_voters.iter().copied().collect(),
+    };
+    if !config.roles.controller {
+        if kafkas.contains(&config.node_id.0) {
+            let text = "this node was a voter in Kafka, and process.roles has no controller";
+            findings.obstacles.push(text.to_owned());
+        }
+        return None;
+    }
+    let voters: Vec<InitialVoter> = match (&config.quorum, &kafka.voters) {
+        (Quorum::Bootstrap(_), Some(record)) => {
+            let voters = record.voters.iter();
+            voters.filter_map(|it| dynamic(config, it)).collect()
+        }
+        _ => founders(config, None, identities.of_metadata.directory_id),
+    };
+    let ids: BTreeSet<i32> = voters.iter().map(|it| it.node_id.0).collect();
+    if ids.is_empty() || !kafkas.is_empty() && ids != kafkas {
+        findings.obstacles.push(format!(
+            "Kafka's voters were {kafkas:?}, and this configuration makes them {ids:?}; name the same ones in \
+             controller.quorum.voters, and change them afterwards"
+        ));
+    }
+    if !ids.contains(&config.node_id.0) {
+        let text = "this controller had no vote in Kafka; it gets one when the others run";
+        findings.notes.push(text.to_owned());
+        return None;
+    }
+    Some(voters)
+}
+
+/// A voter of a dynamic quorum, at the listener by which controllers call each other.
+fn dynamic(config: &ServerConfig, voter: &Voter) -> Option<InitialVoter> {
+    let listener = config.listeners.controller.first()?;
+    let mut endpoints = voter.endpoints.iter();
+    let named = endpoints.find(|it| it.name.eq_ignore_ascii_case(&listener.name));
+    let endpoint = named.or(voter.endpoints.first())?;
+    let (host, port) = (endpoint.host.to_string(), endpoint.port);
+    Some(InitialVoter {
+        node_id: NodeId(voter.voter_id),
+        address: Endpoint { host, port }.to_string(),
+        directory_id: DirectoryId(voter.voter_directory_id),
+    })
+}
