@@ -30,7 +30,7 @@ use last_start::LastStart;
 use remedy::folder_remedy;
 
 pub(crate) use disks::MissingDisk;
-pub(crate) use last_start::NAME as LAST_START;
+pub(crate) use last_start::{KEPT_ASIDE, NAME as LAST_START};
 
 /// The folder in `metadata.log.dir` in which the controller keeps its store.
 pub(crate) const QUORUM_DIR: &str = "quorum";

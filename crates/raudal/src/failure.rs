@@ -37,7 +37,7 @@ Exit codes:
   2  a wrong command line
   3  a wrong configuration
   4  an address that cannot be listened on
-  5  a data directory that cannot be used: in use, of another node or cluster, or damaged
+  5  a data directory that cannot be used: in use, of another node or cluster, damaged, or Kafka's and not adopted
   6  no quorum found, or not let into the cluster
   7  a controller whose metadata directory is not the one that votes under its node.id";
 

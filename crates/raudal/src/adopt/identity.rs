@@ -11,11 +11,9 @@ use storage::disk::DiskLock;
 use storage::{LogDeps, LogDirs, MetaProperties};
 
 use super::findings::Findings;
-use crate::data::{KAFKA_METADATA, LAST_START, directories, has};
+use crate::data::{KAFKA_METADATA, KEPT_ASIDE, LAST_START, directories, has};
 use crate::failure::Failure;
 
-/// The name that Kafka's metadata log gets. A broker of Kafka refuses a directory with such a folder.
-pub(super) const KEPT_ASIDE: &str = "kafka.metadata";
 /// What to do with a cluster in that mode.
 pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, and only a node in KRaft mode can be \
                                     adopted; migrate it to KRaft with Kafka 3.9 first, or move the running cluster with: \

@@ -30,12 +30,12 @@ use storage::{LogDeps, MetaProperties};
 use types::{DirectoryId, SystemClock};
 
 use crate::args::Adopt;
-use crate::data::{KAFKA_METADATA, QUORUM_DIR, mark_joining, unmark};
+use crate::data::{KAFKA_METADATA, KEPT_ASIDE, QUORUM_DIR, mark_joining, unmark};
 use crate::failure::Failure;
 use crate::format::{deps, random_uuid};
 use crate::settings;
 use findings::Findings;
-use identity::{Identities, KEPT_ASIDE, ZOOKEEPER};
+use identity::{Identities, ZOOKEEPER};
 use logs::Logs;
 use progress::Progress;
 use report::say;

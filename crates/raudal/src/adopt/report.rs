@@ -37,7 +37,7 @@ pub(super) fn text(
     findings: &Findings,
 ) -> String {
     let idle = settings::without_effect(config).into_iter();
-    let idle = idle.map(|(key, why)| format!("{key} in the configuration has no effect: {why}"));
+    let idle = idle.map(|(key, why)| format!("{key}: {why}"));
     let warnings = config.warnings.iter();
     let warnings = warnings.map(|it| format!("{}: {}", it.key, it.message));
     let notes = findings.notes.iter().cloned().chain(idle).chain(warnings);

@@ -15,6 +15,8 @@ pub(crate) const NAME: &str = "last-start";
 const BYTES_MAX: u64 = 1 << 20;
 /// A folder in which a node has run has one of these.
 const TRACES: [&str; 3] = ["boot-id", ".kafka_cleanshutdown", "quorum/voter"];
+/// The name that Kafka's metadata log has after `raudal adopt`. The traces beside it are Kafka's and the adoption's.
+pub(crate) const KEPT_ASIDE: &str = "kafka.metadata";
 const VERSION: &[u8] = b"version=";
 const DISK: &[u8] = b"disk=";
 
@@ -36,6 +38,9 @@ impl LastStart {
         match disk.read(&metadata_dir.join(NAME), BYTES_MAX) {
             Ok(text) => Ok(Some(Self::parse(&text))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                if disk.exists(&metadata_dir.join(KEPT_ASIDE))? {
+                    return Ok(None);
+                }
                 for trace in TRACES {
                     if disk.exists(&metadata_dir.join(trace))? {
                         return Ok(Some(Self::default()));

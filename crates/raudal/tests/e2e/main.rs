@@ -1,5 +1,6 @@
 //! Starts the real binary, sends it requests, and stops it in every way.
 
+mod adopt;
 mod backup;
 mod between_nodes;
 mod delegation;

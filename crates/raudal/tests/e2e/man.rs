@@ -42,7 +42,13 @@ fn letters(text: &str) -> String {
 #[test]
 fn the_manual_page_has_the_options_of_every_command() {
     let mut offered = BTreeSet::new();
-    for command in [&[][..], &["format"], &["backup"], &["check-config"]] {
+    for command in [
+        &[][..],
+        &["format"],
+        &["adopt"],
+        &["backup"],
+        &["check-config"],
+    ] {
         let help = help(command);
         let lines = help
             .lines()
