@@ -2,7 +2,7 @@
 //!
 //! A partition is a [`Log`]: a sequence of segments, of which only the last one grows. [`LogDirs`] owns the logs of a
 //! node, directory by directory. The files are byte for byte what Apache Kafka 4.3 would have written: its tools read
-//! them, and either broker can take over a directory from the other.
+//! them, and [`adoption`] takes over a directory that it has written.
 //!
 //! ```text
 //!  produce ─▶ Log::append_as_leader ─▶ one pwritev ─▶ page cache ┐

@@ -20,12 +20,15 @@ enum Kept {
     Unreadable,
 }
 
+/// A key, and what it stands for from now on.
+type Change = (Vec<u8>, Option<Kept>);
+
 /// The newest record of each key.
 #[derive(Debug, Default)]
 pub(super) struct Coordinators {
     kept: HashMap<Vec<u8>, Kept>,
     /// Offsets in transactions that have not ended, in the log that is being read.
-    pending: HashMap<ProducerId, Vec<(Vec<u8>, Option<Kept>)>>,
+    pending: HashMap<ProducerId, Vec<Change>>,
     unreadable_batch_count: usize,
 }
 

@@ -151,7 +151,7 @@ impl Surveyor<'_> {
                 Err(error) => findings.obstacles.push(match (&error, kafka.ending) {
                     (storage::Error::Io { .. }, _) => error.to_string(),
                     (storage::Error::Corrupt { .. }, Ending::Clean { .. }) => {
-                        format!("{error}; let Kafka copy this replica from another one")
+                        format!("{error}; repair this replica in Kafka, from one that leads")
                     }
                     _ => format!("{error}; start Kafka, let it recover, and stop it"),
                 }),
