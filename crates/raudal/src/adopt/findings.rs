@@ -1,5 +1,8 @@
 //! What the operator has to know before an adoption.
 
+/// How many names stand in one line.
+const NAMES_MAX: usize = 10;
+
 /// Sentences for the report.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
@@ -16,5 +19,15 @@ impl Findings {
         self.obstacles.extend(other.obstacles);
         self.left_behind.extend(other.left_behind);
         self.notes.extend(other.notes);
+    }
+}
+
+/// `2: alice, bob`
+pub(super) fn counted(names: impl Iterator<Item = impl ToString>) -> String {
+    let names: Vec<String> = names.map(|name| name.to_string()).collect();
+    match names.len() {
+        0 => "0".to_owned(),
+        count @ ..=NAMES_MAX => format!("{count}: {}", names.join(", ")),
+        count => format!("{count}: {}, …", names[..NAMES_MAX].join(", ")),
     }
 }

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use config::server::ServerConfig;
 use metadata::MetadataImage;
 use rustix::fs::{Access, Mode, OFlags};
+use rustix::io::Errno;
 use rustix::process::{FlockType, fcntl_getlk, geteuid};
+use storage::adoption::identity_of_version_0;
 use storage::disk::DiskLock;
 use storage::{LogDeps, LogDirs, MetaProperties};
 
@@ -19,13 +21,14 @@ pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, 
                                     adopted; migrate it to KRaft with Kafka 3.9 first, or move the running cluster with: \
                                     kcli migrate run";
 const LOCK: &str = ".lock";
-const META_BYTES_MAX: u64 = 1 << 20;
 
 /// The directories that Kafka has formatted.
 pub(super) struct Identities {
     pub(super) all: Vec<(PathBuf, MetaProperties)>,
     /// That of `metadata.log.dir`.
     pub(super) of_metadata: MetaProperties,
+    /// Those that have kept their identity from the time before a migration from `ZooKeeper`.
+    of_version_0: Vec<PathBuf>,
 }
 
 /// Whether an adoption has come to its end here.
@@ -38,16 +41,20 @@ impl Identities {
     /// Refuses directories that it makes no sense to read on.
     pub(super) fn read(config: &ServerConfig, deps: &LogDeps) -> Result<Self, Failure> {
         let paths = directories(config);
+        let mut of_version_0 = paths.clone();
+        of_version_0.retain(|path| identity_of_version_0(&*deps.disk, path).is_some());
+        if let Some(path) = of_version_0.first()
+            && !has(&config.metadata_log_dir, KAFKA_METADATA, deps)?
+        {
+            return Err(refused(path, ZOOKEEPER));
+        }
         for path in &paths {
-            refuse_zookeeper(path, deps)?;
             refuse_running(path)?;
         }
         refuse_without_metadata(config, deps)?;
-        let found = LogDirs::identities(&paths, deps);
-        let found = found.map_err(|error| Failure::Data(error.to_string()))?;
         let mut all: Vec<(PathBuf, MetaProperties)> = Vec::new();
-        for (path, identity) in paths.into_iter().zip(found) {
-            let Some(identity) = identity else {
+        for path in paths {
+            let Some(identity) = identity(&path, deps)? else {
                 let entries = deps.disk.list(&path).unwrap_or_default();
                 if entries.iter().any(|it| it.name != "lost+found") {
                     return Err(refused(&path, "it has files, but no meta.properties"));
@@ -68,7 +75,20 @@ impl Identities {
         let own = all.iter().find(|it| it.0 == config.metadata_log_dir);
         let own = own.ok_or_else(|| refused(&config.metadata_log_dir, "it is not formatted"))?;
         let of_metadata = own.1.clone();
-        Ok(Self { all, of_metadata })
+        Ok(Self {
+            all,
+            of_metadata,
+            of_version_0,
+        })
+    }
+
+    /// Writes the identities of version 0 as version 1, which Kafka in KRaft mode reads as well.
+    pub(super) fn renew(&self, deps: &LogDeps) -> Result<(), storage::Error> {
+        let mut old = self
+            .all
+            .iter()
+            .filter(|it| self.of_version_0.contains(&it.0));
+        old.try_for_each(|(path, identity)| storage::dirs::write_identity(path, identity, deps))
     }
 
     /// Keeps Kafka and Raudal out until the locks are dropped.
@@ -102,7 +122,12 @@ impl Identities {
         for (path, _) in &self.all {
             let place = path.display();
             let owner = rustix::fs::stat(path).map(|it| it.st_uid);
-            if let Err(error) = rustix::fs::access(path, Access::WRITE_OK) {
+            let access = rustix::fs::access(path, Access::WRITE_OK);
+            // A snapshot of the disk may be checked. An adoption has failed at the lock by now.
+            if access == Err(Errno::ROFS) {
+                let text = format!("{place} is on a read-only file system: it can only be checked");
+                to.notes.push(text);
+            } else if let Err(error) = access {
                 to.obstacles.push(format!(
                     "{place} cannot be written by this user: {error}; give it to the user that runs Raudal"
                 ));
@@ -115,17 +140,13 @@ impl Identities {
     }
 }
 
-fn refuse_zookeeper(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
-    // A file that cannot be read is reported with the identities.
-    let text = deps
-        .disk
-        .read(&path.join("meta.properties"), META_BYTES_MAX);
-    let text = text.unwrap_or_default();
-    let mut lines = text.split(|byte| *byte == b'\n');
-    match lines.any(|line| line.trim_ascii() == b"version=0") {
-        true => Err(refused(path, ZOOKEEPER)),
-        false => Ok(()),
+fn identity(path: &Path, deps: &LogDeps) -> Result<Option<MetaProperties>, Failure> {
+    if let Some(identity) = identity_of_version_0(&*deps.disk, path) {
+        return Ok(Some(identity));
     }
+    let found = LogDirs::identities(&[path.to_owned()], deps);
+    let found = found.map_err(|error| Failure::Data(error.to_string()))?;
+    Ok(found.into_iter().flatten().next())
 }
 
 /// Asks who has Java's lock, without taking it or making its file.
@@ -134,7 +155,7 @@ fn refuse_running(path: &Path) -> Result<(), Failure> {
     let holder = rustix::fs::open(path.join(LOCK), flags, Mode::empty())
         .and_then(|file| fcntl_getlk(file, &FlockType::WriteLock.into()));
     match holder {
-        Ok(None) | Err(rustix::io::Errno::NOENT) => Ok(()),
+        Ok(None) | Err(Errno::NOENT) => Ok(()),
         Ok(Some(lock)) => Err(match lock.pid {
             Some(pid) => in_use(path, &format!("process {}", pid.as_raw_nonzero())),
             None => in_use(path, "another process"),

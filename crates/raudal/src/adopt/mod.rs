@@ -132,6 +132,7 @@ fn adopt(
         let prepared = dir.kafka.prepare(&dir.logs, plan.broker_epoch, &add);
         prepared.map_err(data)?;
     }
+    identities.renew(deps).map_err(data)?;
     let path = &config.metadata_log_dir;
     if config.roles.controller {
         // What passwords are checked with is for the server alone, which runs as the same user.

@@ -6,14 +6,11 @@ use config::server::ServerConfig;
 use metadata::{MetadataImage, ResourceKind};
 use storage::adoption::Ending;
 
-use super::findings::Findings;
+use super::findings::{Findings, counted};
 use super::kraft::MetadataLog;
 use super::logs::{Logs, is_replica};
 use super::progress::size;
 use crate::settings;
-
-/// How many names stand in one line.
-const NAMES_MAX: usize = 10;
 
 /// What this node has of a topic.
 #[derive(Clone, Copy, Default)]
@@ -148,14 +145,4 @@ fn topics(config: &ServerConfig, image: &MetadataImage, logs: &Logs) -> String {
         cells.collect::<Vec<_>>().join("  ") + "\n"
     };
     rows.iter().map(line).collect()
-}
-
-/// `2: alice, bob`
-fn counted(names: impl Iterator<Item = impl ToString>) -> String {
-    let names: Vec<String> = names.map(|name| name.to_string()).collect();
-    match names.len() {
-        0 => "0".to_owned(),
-        count @ ..=NAMES_MAX => format!("{count}: {}", names.join(", ")),
-        count => format!("{count}: {}, …", names[..NAMES_MAX].join(", ")),
-    }
 }

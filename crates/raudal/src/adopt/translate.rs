@@ -3,6 +3,8 @@
 //! All brokers are fenced, and no partition has a leader. The replicas that Kafka could have elected are eligible: the
 //! first of them that starts and has lost nothing leads, in an epoch after Kafka's last.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use config::{Properties, Scope};
 use metadata::feature::{
@@ -13,7 +15,7 @@ use protocol::data::kraft_broker::RegisterBrokerRecord;
 use protocol::data::kraft_topic::PartitionRecord;
 use types::Uuid;
 
-use super::findings::Findings;
+use super::findings::{Findings, counted};
 use super::state::{Entity, State};
 use crate::failure::Failure;
 
@@ -163,6 +165,8 @@ fn configs(state: &State, file: &Properties, findings: &mut Findings) -> Vec<Met
     let of_file = file.get(MIN_INSYNC_REPLICAS);
     let of_file = of_file.map(|it| record(ResourceKind::Broker, "", MIN_INSYNC_REPLICAS, it));
     let mut records = Vec::from_iter(of_file);
+    // Thousands of topics may have the same one.
+    let mut refused: BTreeMap<_, Vec<&str>> = BTreeMap::new();
     for ((kind, name), configs) in &state.configs {
         for (key, value) in configs {
             let Some(kind) = ResourceKind::from_wire(*kind) else {
@@ -174,16 +178,18 @@ fn configs(state: &State, file: &Properties, findings: &mut Findings) -> Vec<Met
                 records.push(record(kind, name, key, value));
                 continue;
             };
-            let text = match name.is_empty() {
-                true => format!("{key} of all brokers: {reason}"),
-                false => format!("{key} of {scope} {name}: {reason}"),
-            };
             let keeps_records = config::key(scope, key).is_some()
                 && KEEP_RECORDS.iter().any(|part| key.contains(part));
-            match keeps_records {
-                true => findings.obstacles.push(text + "; change it in Kafka"),
-                false => findings.left_behind.push(text),
-            }
+            let text = format!("the {scope} config {key} ({reason})");
+            let name = if name.is_empty() { "all brokers" } else { name };
+            refused.entry((keeps_records, text)).or_default().push(name);
+        }
+    }
+    for ((keeps_records, text), names) in refused {
+        let text = format!("{text} of {}", counted(names.into_iter()));
+        match keeps_records {
+            true => findings.obstacles.push(text + "; change it in Kafka"),
+            false => findings.left_behind.push(text),
         }
     }
     records
@@ -341,7 +347,7 @@ mod tests {
         let kept = image.configs_of(ResourceKind::Topic, "t").unwrap();
         assert_eq!((kept.len(), kept.get("segment.ms")), (1, Some("5000")));
         assert_eq!(findings.left_behind.len(), 2, "{findings:?}");
-        assert!(matches!(&findings.obstacles[..], [only] if only.starts_with("retention.ms")));
+        assert!(matches!(&findings.obstacles[..], [only] if only.contains("retention.ms")));
         assert_eq!(image.feature_level(TRANSACTION_VERSION), 0);
     }
 }

@@ -9,11 +9,11 @@ use types::{Offset, TopicPartition};
 
 use super::rewrite::{SEGMENT_BYTES_MAX, rewrite};
 use super::survey::LogSurvey;
-use crate::Error;
 use crate::disk::Disk;
 use crate::files::names::{self, Kind};
-use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown};
+use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown, meta_properties};
 use crate::log::EPOCHS_FILE;
+use crate::{Error, MetaProperties};
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 const LOG_STARTS: &str = "log-start-offset-checkpoint";
@@ -156,6 +156,14 @@ impl KafkaDir {
             }
         }
     }
+}
+
+/// The directory's identity if it was formatted for `ZooKeeper`, which a start does not read. `None` for any other file, and
+/// for one that cannot be read.
+#[must_use]
+pub fn identity_of_version_0(disk: &dyn Disk, path: &Path) -> Option<MetaProperties> {
+    let text = read(disk, &path.join(meta_properties::NAME)).ok()??;
+    MetaProperties::parse_version_0(&text).ok()
 }
 
 fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, Error> {

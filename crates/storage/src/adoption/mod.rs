@@ -14,7 +14,7 @@ mod rewrite;
 mod survey;
 
 pub use batches::{BatchFile, FoundBatch};
-pub use directory::{Ending, KafkaDir};
+pub use directory::{Ending, KafkaDir, identity_of_version_0};
 pub use survey::{LogSurvey, survey_log};
 
 #[cfg(test)]

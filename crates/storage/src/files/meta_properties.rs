@@ -32,6 +32,15 @@ impl MetaProperties {
     }
 
     pub(crate) fn parse(text: &[u8]) -> Result<Self, ParseError> {
+        Self::parse_version(text, "1", "node.id")
+    }
+
+    /// The file of a broker that was formatted for `ZooKeeper`. It stays so when the broker is migrated to KRaft.
+    pub(crate) fn parse_version_0(text: &[u8]) -> Result<Self, ParseError> {
+        Self::parse_version(text, "0", "broker.id")
+    }
+
+    fn parse_version(text: &[u8], wanted: &str, id_key: &str) -> Result<Self, ParseError> {
         // Editors on Windows may write a byte order mark at the beginning.
         let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         let text = std::str::from_utf8(text).map_err(|_other_encoding| {
@@ -49,7 +58,7 @@ impl MetaProperties {
             match key {
                 "version" => version = Some(value),
                 "cluster.id" => cluster_id = Some(value),
-                "node.id" => node_id = Some(value.parse().map_err(|_error| malformed())?),
+                _ if key == id_key => node_id = Some(value.parse().map_err(|_error| malformed())?),
                 "directory.id" => {
                     let id = value.parse().map_err(|_error| malformed())?;
                     directory_id = DirectoryId(id);
@@ -59,13 +68,13 @@ impl MetaProperties {
         }
         let missing = |key: &str| ParseError::new(0, format!("{key} is missing"));
         let version = version.ok_or_else(|| missing("version"))?;
-        if version != "1" {
+        if version != wanted {
             let reason = format!("version is {version}, only 1 (KRaft) is supported");
             return Err(ParseError::new(0, reason));
         }
         Ok(Self {
             cluster_id: cluster_id.ok_or_else(|| missing("cluster.id"))?,
-            node_id: NodeId(node_id.ok_or_else(|| missing("node.id"))?),
+            node_id: NodeId(node_id.ok_or_else(|| missing(id_key))?),
             directory_id,
         })
     }

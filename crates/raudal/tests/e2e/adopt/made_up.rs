@@ -142,12 +142,7 @@ fn what_stands_in_the_way_is_named_and_nothing_is_changed() {
     damaged[40] ^= 1;
     let log = format!("t-0/{SEGMENT}");
     let two_voters = br#"{"currentVoters":[{"voterId":1},{"voterId":2}]}"#;
-    let cases: [(&str, &[u8], &str); 9] = [
-        (
-            "meta.properties",
-            b"version=0\nbroker.id=1",
-            "kcli migrate run",
-        ),
+    let cases: [(&str, &[u8], &str); 8] = [
         (
             "meta.properties",
             b"version=1\nnode.id=2\ncluster.id=c",
@@ -191,6 +186,24 @@ fn what_stands_in_the_way_is_named_and_nothing_is_changed() {
         };
         assert!(files(dir.path()).into_iter().all(is_as_before), "{said}");
     }
+}
+
+#[test]
+fn a_broker_of_zookeeper_is_adopted_only_after_its_migration() {
+    let identity = format!("version=0\nbroker.id=1\ncluster.id={CLUSTER_ID}");
+    let config = format!("{LONE}listeners=PLAINTEXT://127.0.0.1:0");
+    let (migrated, before) = (node(1, &config, &[]), node(1, &config, &[]));
+    put(migrated.path(), "meta.properties", &identity);
+    assert_says(&adopt(migrated.path(), &[]), 0, &["Node 1 is adopted"]);
+    let server = Server::start(migrated.path(), &["server.properties"]);
+    assert_eq!(server.started["cluster_id"], CLUSTER_ID);
+    put(before.path(), "meta.properties", &identity);
+    fs::remove_dir_all(before.path().join("data/__cluster_metadata-0")).expect("there");
+    assert_says(
+        &adopt(before.path(), &[]),
+        5,
+        &["KRaft", "kcli migrate run"],
+    );
     let dir = node(1, "zookeeper.connect=127.0.0.1:2181\nlog.dirs=data", &[]);
     assert_says(&adopt(dir.path(), &[]), 3, &["KRaft", "kcli migrate run"]);
 }
