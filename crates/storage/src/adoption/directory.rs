@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use types::{Offset, TopicPartition};
 
+use super::ending::Ending;
 use super::rewrite::{SEGMENT_BYTES_MAX, rewrite};
 use super::survey::LogSurvey;
 use crate::disk::Disk;
@@ -17,20 +18,6 @@ use crate::{Error, MetaProperties};
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 const LOG_STARTS: &str = "log-start-offset-checkpoint";
-
-/// How Kafka's last run has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// It has closed its logs.
-    Clean {
-        /// Of its registration. Kafka before 3.7 does not say.
-        broker_epoch: Option<i64>,
-    },
-    /// Only the process died: all that it has written is there.
-    Killed,
-    /// What was not durable may be lost.
-    MachineDown,
-}
 
 /// A log directory as Kafka has left it.
 #[derive(Debug)]

@@ -10,11 +10,13 @@
 
 mod batches;
 mod directory;
+mod ending;
 mod rewrite;
 mod survey;
 
 pub use batches::{BatchFile, FoundBatch};
-pub use directory::{Ending, KafkaDir, identity_of_version_0};
+pub use directory::{KafkaDir, identity_of_version_0};
+pub use ending::Ending;
 pub use survey::{LogSurvey, survey_log};
 
 #[cfg(test)]

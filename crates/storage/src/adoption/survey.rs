@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use protocol::records::{BatchError, BatchHeader};
+use protocol::records::BatchHeader;
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
 
 use super::batches::{BatchFile, FoundBatch, Stop};
-use super::directory::Ending;
+use super::ending::Ending;
 use crate::Error;
 use crate::disk::Disk;
 use crate::files::names::{self, Kind};
@@ -164,20 +164,5 @@ impl LogSurvey {
             && header.last_offset_delta >= 0
             && header.last_offset() - base <= i64::from(i32::MAX)
             && next.is_none_or(|next| header.last_offset() < next)
-    }
-}
-
-impl Ending {
-    /// Whether it can leave this behind the last whole batch of a log.
-    const fn explains(self, damage: &BatchError) -> bool {
-        match self {
-            Self::Clean { .. } => false,
-            // Half a write, or the zeros of `log.preallocate`.
-            Self::Killed => matches!(
-                damage,
-                BatchError::Incomplete { .. } | BatchError::Length { batch_length: 0 }
-            ),
-            Self::MachineDown => !matches!(damage, BatchError::DecompressedTooLarge { .. }),
-        }
     }
 }
