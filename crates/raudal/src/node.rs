@@ -221,7 +221,15 @@ impl Node {
         let stage = watch::Sender::new(Stage::default());
         supervisor.status(Stage::default());
         supervisor.follow(stage.subscribe());
-        match Broker::start_telling(options, stage).await {
+        // A broker that waits for its own node's controller would wait in silence after that has failed.
+        let started = tokio::select! {
+            started = Broker::start_telling(options, stage) => started,
+            failure = node.quorum.failed() => {
+                node.stop().await;
+                return Err(if supervisor.is_there() { failure.may_pass() } else { failure });
+            }
+        };
+        match started {
             Ok(broker) => {
                 node.broker = Some(broker);
                 Ok(node)

@@ -112,8 +112,20 @@ pub(crate) fn stay(binary: &Path) {
             .ok();
     }
     let mut member = member(&cluster);
+    let promises = of_lines(&cluster, LINES);
+    member.kill().expect("it reads");
+    member.wait().expect("it ends");
+    promises::check("output.txt", &promises);
+}
+
+/// The same for commands that need more than one cluster.
+pub(crate) fn of_lines_stay(cluster: &Cluster, file: &str, lines: &[&str]) {
+    promises::check(file, &of_lines(cluster, lines));
+}
+
+fn of_lines(cluster: &Cluster, lines: &[&str]) -> Promises {
     let mut promises = Promises::new();
-    for line in LINES {
+    for line in lines {
         let wide = cluster.kcli(&format!("{line} -o wide")).stdout;
         promises.insert(format!("{line} -o wide"), columns(&wide));
         let json = cluster.kcli(&format!("{line} -o json"));
@@ -121,9 +133,7 @@ pub(crate) fn stay(binary: &Path) {
         paths(&json.json(), "", &mut fields);
         promises.insert(format!("{line} -o json"), fields);
     }
-    member.kill().expect("it reads");
-    member.wait().expect("it ends");
-    promises::check("output.txt", &promises);
+    promises
 }
 
 /// The report of a drill, which takes too long for [`stay`].

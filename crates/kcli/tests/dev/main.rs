@@ -1,4 +1,4 @@
-//! `kcli dev`, `drill` and `audit` on clusters of three processes, which the tests start and wipe.
+//! `kcli dev`, `drill`, `audit`, `mirror` and `migrate` on clusters of processes, which the tests start and wipe.
 //!
 //! They need the server's binary: that of `RAUDAL_BIN`, or the one beside kcli's own. Without it they
 //! are listed as ignored, with the reason.
@@ -6,6 +6,7 @@
 mod cluster;
 mod events;
 mod fields;
+mod mirror;
 #[path = "../promises/mod.rs"]
 mod promises;
 mod scenarios;

@@ -9,7 +9,7 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{events, fields, transactions};
+use crate::{events, fields, mirror, transactions};
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -41,6 +41,18 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "a_transaction_whose_coordinator_is_down_or_hidden_does_not_count_as_hanging",
         transactions::unseen_coordinator,
+    ),
+    (
+        "a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once",
+        mirror::under_kills,
+    ),
+    (
+        "a_broker_mirrors_topics_that_come_change_and_go",
+        mirror::in_a_broker,
+    ),
+    (
+        "a_migration_moves_everything_once_and_can_be_taken_back",
+        mirror::migration,
     ),
     ("a_drill_asks_first_and_respects_protection", drill_asks),
     (

@@ -21,6 +21,7 @@ use types::{Offset, TopicPartition};
 
 use crate::board::Board;
 use crate::flow::{Seat, Work};
+use crate::formats::Position;
 use crate::journal::{self, Past, Pen};
 use crate::pair::partitions_of;
 use crate::records::Item;
@@ -207,12 +208,17 @@ impl Migration {
         let open = both
             .find(|(stable, end)| stable.1 < end.1)
             .map(|(it, _)| it.0.clone());
-        // An empty partition counts as one offset until its copy is ready.
+        // A partition counts as one offset at least until it has been compared with its copy.
         let left = stable
             .iter()
             .map(|(partition, end)| match board.copied_end(partition) {
                 Some(copied_end) => (end - copied_end).max(0),
-                None => (*end).max(1),
+                None => {
+                    let stored = board.track(partition, |it| {
+                        it.position.as_ref().map(Position::copied_end)
+                    });
+                    (end - stored.unwrap_or(0)).max(1)
+                }
             });
         Ok(Look {
             left_count: left.sum(),

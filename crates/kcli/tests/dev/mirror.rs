@@ -1,0 +1,339 @@
+//! `kcli mirror` and `kcli migrate` between two lone nodes. `make mirror` has Apache Kafka and MirrorMaker 2 beside them.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::ops::Range;
+use std::path::Path;
+use std::process::Child;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, Outcome};
+use crate::fields;
+
+const TRIES_MAX: usize = 600;
+const QUICK: &str = "-c group.initial.rebalance.delay.ms=0 -c offsets.topic.num.partitions=1 \
+                     -c transaction.state.log.num.partitions=1 -c super.users=User:ANONYMOUS \
+                     -c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const FLOW: &str = "A->B.enabled = true\nrefresh.topics.interval.seconds = 1\nemit.checkpoints.interval.seconds = 1\n\
+                    sync.topic.configs.interval.seconds = 1\n";
+
+/// A kcli that is killed when it is dropped.
+struct Running(Child);
+
+impl Running {
+    fn start(cluster: &Cluster, line: &str) -> Self {
+        Self(cluster.command(line).spawn().expect("kcli runs"))
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.0.kill().expect("it is ours");
+        self.0.wait().expect("it ends");
+    }
+}
+
+fn start(cluster: &Cluster, binary: &Path, more: &str) {
+    let line = format!("{} {QUICK} {more}", cluster.start_line(binary));
+    cluster.kcli(&line).ok();
+}
+
+fn address(cluster: &Cluster) -> String {
+    format!("127.0.0.1:{}", cluster.base_port())
+}
+
+/// Writes the file of a mirror into the folder of `b`.
+fn write_file(a: &Cluster, b: &Cluster, more: &str) {
+    let (at_a, at_b) = (address(a), address(b));
+    let clusters =
+        format!("clusters = A, B\nA.bootstrap.servers = {at_a}\nB.bootstrap.servers = {at_b}\n");
+    fs::write(b.path("mm2"), format!("{clusters}{FLOW}{more}")).expect("written");
+}
+
+/// Writes numbers as records, each under its last digit as key.
+fn produce(cluster: &Cluster, words: &str, numbers: Range<u32>) -> Outcome {
+    let lines: String = numbers.map(|n| format!("{}:{n}\n", n % 10)).collect();
+    fs::write(cluster.path("lines"), lines).expect("written");
+    cluster.kcli(&format!("produce {words} lines -K :"))
+}
+
+/// Partition, key, time and value of each record, in the order of each partition.
+fn records(cluster: &Cluster, words: &str) -> Vec<String> {
+    let read = cluster.kcli(&format!(
+        "consume {words} --from-beginning -e -f %p/%k/%d/%v\\n"
+    ));
+    let mut lines: Vec<String> = read.stdout.lines().map(str::to_owned).collect();
+    lines.sort_by_key(|line| line.as_bytes()[0]);
+    lines
+}
+
+fn committed(cluster: &Cluster, topic: &str) -> Vec<String> {
+    records(
+        cluster,
+        &format!("{topic} --isolation-level read_committed"),
+    )
+}
+
+/// The values that a group reads next.
+fn read_on(cluster: &Cluster, topic: &str, until: &str) -> Vec<u32> {
+    let line =
+        format!("consume {topic} -g g --from-beginning --isolation-level read_committed {until}");
+    let read = cluster.kcli(&line).ok().stdout;
+    read.lines()
+        .map(|line| line.parse().expect("a number"))
+        .collect()
+}
+
+#[track_caller]
+fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
+    for _ in 0..TRIES_MAX {
+        if is_there() {
+            return;
+        }
+        std::thread::park_timeout(Duration::from_millis(100));
+    }
+    panic!("waited a minute for {what}");
+}
+
+/// Waits until the copy has exactly the committed records, also for a consumer that would see aborted ones.
+#[track_caller]
+fn wait_for_copy(a: &Cluster, b: &Cluster, topic: &str) {
+    let originals = committed(a, topic);
+    assert!(!originals.is_empty());
+    let mut copies = Vec::new();
+    wait_for("the copy", || {
+        copies = records(b, &format!("A.{topic}"));
+        copies.len() >= originals.len()
+    });
+    assert!(
+        copies == originals,
+        "{} of {}",
+        copies.len(),
+        originals.len()
+    );
+    wait_for("its position", || {
+        let status = b.kcli("mirror status mm2 -o json").json();
+        let partitions = status[0]["partitions"].as_array().expect("a list");
+        partitions
+            .iter()
+            .all(|it| it["topic"] != topic || it["lag"] == 0)
+    });
+}
+
+fn setting(cluster: &Cluster, topic: &str, key: &str) -> String {
+    let got = cluster.kcli(&format!("config get topic/{topic} {key}"));
+    got.stdout.trim().to_owned()
+}
+
+pub(crate) fn under_kills(binary: &Path) {
+    let (a, b) = (Cluster::new(1), Cluster::new(1));
+    start(&a, binary, "");
+    start(&b, binary, "");
+    write_file(&a, &b, "");
+    a.kcli("topic create t -p 2 -c retention.ms=999999999").ok();
+    a.kcli("acl create ana all topic t").ok();
+    produce(&a, "t --commit-every 70", 0..1000).ok();
+    produce(&a, "t --abort", 5000..5100);
+    assert_eq!(
+        b.kcli("mirror plan mm2 -o json").ok().json()[0]["topics"][0]["action"],
+        "create"
+    );
+    b.kcli("mirror status mm2").exits(10);
+
+    let mut mirror = Running::start(&b, "mirror run mm2");
+    wait_for_copy(&a, &b, "t");
+    for (round, struck) in [(1, &a), (2, &b)] {
+        produce(&a, "t --commit-every 70", round * 1000..round * 1000 + 1000).ok();
+        struck.kcli("dev kill 1").ok();
+        struck.kcli("dev restart 1").ok();
+    }
+    // Before the position of these records is written down.
+    wait_for_copy(&a, &b, "t");
+    produce(&a, "t", 3000..4000).ok();
+    drop(mirror);
+    mirror = Running::start(&b, "mirror run mm2");
+    a.kcli("topic add-partitions t --to 3").ok();
+    a.kcli("config set topic/t retention.ms=888888888").ok();
+    produce(&a, "t -p 2", 4000..4100).ok();
+    wait_for_copy(&a, &b, "t");
+    wait_for("the setting", || {
+        setting(&b, "A.t", "retention.ms") == "888888888"
+    });
+    assert!(b.kcli("acl list").ok().stdout.contains("A.t"));
+    let verified = b.kcli("mirror verify mm2 -t t -o json").ok().json();
+    let same = verified.as_array().expect("a list").iter();
+    assert_eq!(same.filter_map(|it| it["same"].as_u64()).sum::<u64>(), 4100);
+
+    // A group reads in the source, in the copy, in the source again, and after the source's death in the copy.
+    let mut read = read_on(&a, "t", "-n 777");
+    b.kcli("mirror failover mm2 -g g").ok();
+    read.extend(read_on(&b, "A.t", "-n 1111"));
+    b.kcli("mirror failover mm2 -g g --from B").ok();
+    read.extend(read_on(&a, "t", "-n 555"));
+    fields::of_lines_stay(
+        &b,
+        "mirror.txt",
+        &[
+            "mirror plan mm2",
+            "mirror status mm2",
+            "mirror verify mm2",
+            "mirror failover mm2 -g g --dry-run",
+        ],
+    );
+    // A file in which the source is where nothing listens shows what the checkpoints say.
+    let planned = |file: &str| {
+        let rows = b
+            .kcli(&format!("mirror failover {file} -g g --dry-run -o json"))
+            .json();
+        let rows = rows.as_array().into_iter().flatten();
+        rows.map(|row| row["from"].clone()).collect::<Vec<_>>()
+    };
+    let nowhere = Cluster::new(1);
+    let without_source = format!("A.bootstrap.servers = {}\n", address(&nowhere));
+    fs::write(
+        b.path("down"),
+        fs::read_to_string(b.path("mm2")).expect("there") + &without_source,
+    )
+    .expect("written");
+    wait_for("the checkpoints", || planned("down") == planned("mm2"));
+    a.kcli("dev kill 1").ok();
+    let moved = b.kcli("mirror failover mm2 --all-groups -o json").ok();
+    assert!(
+        moved.stderr.contains("the last checkpoints count"),
+        "{}",
+        moved.stderr
+    );
+    read.extend(read_on(&b, "A.t", "-e"));
+    read.sort_unstable();
+    assert_eq!(read, (0..4100).collect::<Vec<_>>());
+    assert!(b.kcli("mirror status mm2 -o json").exits(10).json()[0]["sourceError"].is_string());
+    drop(mirror);
+}
+
+pub(crate) fn in_a_broker(binary: &Path) {
+    let (a, b) = (Cluster::new(1), Cluster::new(1));
+    start(&a, binary, "");
+    write_file(
+        &a,
+        &b,
+        "sync.group.offsets.enabled = true\nsync.group.offsets.interval.seconds = 1\n",
+    );
+    start(
+        &b,
+        binary,
+        &format!("-c raudal.mirror.file={}", b.path("mm2").display()),
+    );
+    a.kcli("topic create t -p 1").ok();
+    a.kcli("topic create c -p 1 -c cleanup.policy=compact").ok();
+    produce(&a, "t --commit-every 7", 0..100).ok();
+    produce(&a, "c", 0..100).ok();
+    wait_for_copy(&a, &b, "t");
+    wait_for_copy(&a, &b, "c");
+    read_on(&a, "t", "-n 30");
+    wait_for("the group's offset", || {
+        let lag = b.kcli("group lag g -o json");
+        lag.status == 0 && lag.json()[0]["partitions"][0]["lag"] == 70
+    });
+
+    b.kcli("topic delete A.t --yes").ok();
+    wait_for_copy(&a, &b, "t");
+    let old = records(&b, "A.t");
+    a.kcli("topic delete t --yes").ok();
+    a.kcli("topic create t -p 1").ok();
+    produce(&a, "t", 100..110).ok();
+    let both = [old, committed(&a, "t")].concat();
+    wait_for("the records of the new topic", || {
+        records(&b, "A.t") == both
+    });
+
+    produce(&b, "A.c", 1003..1004).ok();
+    let verified = b.kcli("mirror verify mm2 -t c -o json").exits(11).json();
+    assert_eq!(
+        verified[0]["missingOffset"], 93,
+        "the newest record of key 3"
+    );
+}
+
+pub(crate) fn migration(binary: &Path) {
+    let (a, b) = (Cluster::new(1), Cluster::new(1));
+    start(&a, binary, "-c log.retention.hours=-1");
+    start(&b, binary, "");
+    a.kcli(
+        "topic create t -p 2 -c message.timestamp.type=LogAppendTime -c max.message.bytes=99999",
+    )
+    .ok();
+    a.kcli("topic create later -p 1").ok();
+    b.kcli("topic create later -p 1").ok();
+    produce(&b, "later", 0..1).ok();
+    a.kcli("acl create ana write topic t").ok();
+    a.kcli("acl create eva write topic later").ok();
+    produce(&a, "t --commit-every 70", 0..1000).ok();
+    produce(&a, "t --abort", 5000..5100);
+    let mut read = read_on(&a, "t", "-n 333");
+    let all = format!("--from {}", address(&a));
+    let refused = b.kcli(&format!("migrate run {all}")).exits(1);
+    assert!(
+        refused.stderr.contains("later has records in the target"),
+        "{}",
+        refused.stderr
+    );
+
+    let from = format!("{all} --topics t");
+    let copying = Running::start(&b, &format!("migrate run {from}"));
+    wait_for("records", || !records(&b, "t").is_empty());
+    produce(&a, "t", 1000..2000).ok();
+    drop(copying);
+    let cut_over = format!("migrate run {from} --cut-over --quiet-for 1s -o json");
+    b.kcli(&cut_over).exits(5);
+    let summary = b.kcli(&format!("{cut_over} --yes")).ok().json();
+    let expected = json!({"topics": 1, "partitions": 2, "recordsCompared": 2000, "groups": 1, "acls": 1, "quotas": 0});
+    assert_eq!(summary, expected);
+    assert!(records(&b, "t") == committed(&a, "t"));
+    read.extend(read_on(&b, "t", "-e"));
+    read.sort_unstable();
+    assert_eq!(read, (0..2000).collect::<Vec<_>>());
+    let keys = [
+        "message.timestamp.type",
+        "retention.ms",
+        "max.message.bytes",
+    ];
+    assert_eq!(
+        keys.map(|key| setting(&b, "t", key)),
+        ["LogAppendTime", "-1", "99999"]
+    );
+    let users = b.kcli("acl list -o json").ok().json();
+    let users = users
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(Value::to_string);
+    assert_eq!(
+        users.map(|it| it.contains("ana")).collect::<BTreeSet<_>>(),
+        [true].into()
+    );
+
+    produce(&a, "t", 0..1).exits(1);
+    produce(&a, "later", 0..1).ok();
+    let again = b
+        .kcli(&format!("migrate plan {from} -o json"))
+        .exits(1)
+        .json();
+    assert!(
+        again["obstacles"][0].to_string().contains("cut-over of t"),
+        "{again}"
+    );
+    b.kcli("topic delete later --yes").ok();
+    b.kcli(&format!("migrate plan {all} --topics later")).ok();
+    b.kcli(&format!("migrate reopen {from} --yes")).ok();
+    assert_eq!(setting(&a, "t", "max.message.bytes"), "99999");
+    b.kcli(&format!("{cut_over} --yes")).ok();
+    b.kcli("dev kill 1").ok();
+    let alone = b
+        .kcli(&format!("migrate reopen {from} --yes -o json"))
+        .ok()
+        .json();
+    assert_eq!(alone, json!({"opened": 1, "withoutLimit": ["t"]}));
+    produce(&a, "t", 0..1).ok();
+}
