@@ -30,6 +30,7 @@ Raudal reads Kafka's `server.properties`. Every key of Kafka 4.4 is known: it ac
 | change a key of one broker while it runs | `kcli config set broker/1 max.connections=5000` |
 | change a key of all brokers | `kcli config set broker/default log.retention.ms=7d` |
 | change a topic or a group | `kcli config set topic/cities retention.ms=1h` |
+| copy from or to another cluster | keys after `raudal.mirror.`: [a second cluster](mirror.md#in-the-brokers) |
 
 Where several places set a key, the first of these counts: the topic or group, the broker, all brokers, `--override`,
 the environment, the file.

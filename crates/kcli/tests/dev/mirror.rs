@@ -124,7 +124,12 @@ fn wait_for_copy(a: &Cluster, b: &Cluster, topic: &str) {
 
 fn setting(cluster: &Cluster, topic: &str, key: &str) -> String {
     let got = cluster.kcli(&format!("config get topic/{topic} {key}"));
-    got.stdout.trim().to_owned()
+    let value = got
+        .stdout
+        .lines()
+        .nth(1)
+        .and_then(|row| row.split_whitespace().nth(1));
+    value.unwrap_or_default().to_owned()
 }
 
 pub(crate) fn under_kills(binary: &Path) {
