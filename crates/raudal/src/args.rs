@@ -122,6 +122,10 @@ pub(crate) struct Adopt {
     /// Only say what would be adopted and what stands in the way, and change nothing
     #[arg(long)]
     pub(crate) check: bool,
+    /// Kafka's process was killed on this machine, which has run ever since. Without it, logs that Kafka has not closed
+    /// may have lost their ends, and do not lead
+    #[arg(long)]
+    pub(crate) killed: bool,
 }
 
 /// Writes the metadata of the running cluster into a file.

@@ -328,6 +328,22 @@ fn warn_of_closed_folders(log_dirs: &LogDirs) {
 /// Refuses the directories of Apache Kafka until they are adopted: without their metadata, all logs would be set aside.
 fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
     // A node starts without a disk that has failed.
+    let any_has = |name| {
+        paths
+            .iter()
+            .any(|path| has(path, name, deps).unwrap_or(false))
+    };
+    // A broker of a former version may have run here for long, beside Kafka's folders. The released one has noted its boot,
+    // and set Kafka's logs aside.
+    let mut entries = paths
+        .iter()
+        .flat_map(|path| deps.disk.list(path).unwrap_or_default());
+    let mut has_run = || {
+        any_has(LAST_START) || (any_has("boot-id") && entries.any(|it| it.name.ends_with("-stray")))
+    };
+    if any_has(KAFKA_METADATA) && has_run() && !any_has(KEPT_ASIDE) {
+        return Ok(());
+    }
     let is_kafkas = |path: &&PathBuf| has(path, KAFKA_METADATA, deps).unwrap_or(false);
     match paths.iter().find(is_kafkas) {
         Some(path) => Err(Failure::Data(format!(

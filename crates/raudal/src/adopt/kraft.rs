@@ -38,13 +38,13 @@ pub(super) struct MetadataLog {
     pub(super) crash: Ending,
 }
 
-/// Reads the folder, and changes nothing.
-pub(super) fn read(path: &Path, deps: &LogDeps) -> Result<MetadataLog, Failure> {
-    read_folder(path, deps)
+/// Reads the folder, and changes nothing. `is_killed`: the operator knows that only Kafka's process has died.
+pub(super) fn read(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataLog, Failure> {
+    read_folder(path, is_killed, deps)
         .map_err(|reason| Failure::Data(format!("Kafka's metadata cannot be read: {reason}")))
 }
 
-fn read_folder(path: &Path, deps: &LogDeps) -> Result<MetadataLog, String> {
+fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataLog, String> {
     let within = |reason: String| format!("{}: {reason}", path.display());
     let entries = deps.disk.list(path).map_err(|e| within(e.to_string()))?;
     let quorum_state = (deps.disk).read(&path.join("quorum-state"), QUORUM_STATE_BYTES_MAX);
@@ -53,7 +53,7 @@ fn read_folder(path: &Path, deps: &LogDeps) -> Result<MetadataLog, String> {
         voters: None,
         static_voters: voter_ids(&String::from_utf8_lossy(&quorum_state.unwrap_or_default())),
         end: (LeaderEpoch(0), 0),
-        crash: crash(&entries, deps),
+        crash: crash(&entries, is_killed, deps),
     };
     let snapshots = entries.iter();
     let snapshots = snapshots.filter_map(|it| Some((snapshot_id(&it.name)?, &it.name)));
@@ -72,13 +72,16 @@ fn read_folder(path: &Path, deps: &LogDeps) -> Result<MetadataLog, String> {
         }
         log.end = (epoch, offset);
     }
-    let (mut replayed, ending) = (Ok(()), log.crash);
+    let mut replayed = Ok(());
     let mut replay = |found: &FoundBatch| {
         if replayed.is_ok() {
             replayed = log.go_on(&found.batch);
         }
     };
-    survey_log(&deps.disk, path, ending, 0, &mut replay).map_err(|e| e.to_string())?;
+    // No damage is cut away here: the records after it may deny access, or be all that is known of a topic.
+    let whole = Ending::Clean { broker_epoch: None };
+    let surveyed = survey_log(&deps.disk, path, whole, 0, &mut replay);
+    surveyed.map_err(|error| format!("{error}; start Kafka, let it recover, and stop it"))?;
     replayed.map_err(within)?;
     Ok(log)
 }
@@ -141,10 +144,11 @@ fn voter_ids(quorum_state: &str) -> Vec<i32> {
 }
 
 /// Kafka writes to this log twice a second. If it has done so since the machine's start, the page cache has lost nothing.
-fn crash(entries: &[DirEntry], deps: &LogDeps) -> Ending {
+/// That alone proves nothing: the disk may come from another machine, which has lost its power.
+fn crash(entries: &[DirEntry], is_killed: bool, deps: &LogDeps) -> Ending {
     let booted_ms = deps.clock.wall_ms() - clock_gettime(ClockId::Boottime).tv_sec * 1000;
     let is_recent = |it: &DirEntry| it.name.ends_with(".log") && it.modified_ms > booted_ms;
-    match entries.iter().any(is_recent) {
+    match is_killed && entries.iter().any(is_recent) {
         true => Ending::Killed,
         false => Ending::MachineDown,
     }

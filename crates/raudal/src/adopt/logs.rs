@@ -9,9 +9,10 @@ use config::server::ServerConfig;
 use metadata::{MetadataImage, ResourceKind};
 use storage::LogDeps;
 use storage::adoption::{Ending, FoundBatch, KafkaDir, LogSurvey, survey_log};
-use types::{NodeId, TopicPartition};
+use types::{NodeId, TimestampMs, TopicPartition};
 
 use super::coordinators::{Coordinators, Summary};
+use super::dynamic;
 use super::findings::Findings;
 use super::identity::Identities;
 use super::kraft::MetadataLog;
@@ -22,6 +23,9 @@ use crate::failure::Failure;
 
 /// For the quorum's store with its reserve, checkpoints and indexes.
 const SPARE_BYTES: u64 = 32 << 20;
+
+/// Retention takes a later timestamp for wrong.
+const FUTURE_MS: TimestampMs = 3_600_000;
 
 /// The logs of the node.
 pub(super) struct Logs {
@@ -37,7 +41,7 @@ pub(super) struct Dir {
 
 /// What the threads share.
 struct Surveyor<'a> {
-    node_id: NodeId,
+    config: &'a ServerConfig,
     metadata: &'a MetadataLog,
     image: &'a MetadataImage,
     deps: &'a LogDeps,
@@ -61,7 +65,7 @@ impl Logs {
         let dirs = dirs.map_err(|error| Failure::Data(error.to_string()))?;
         let total_bytes = dirs.iter().map(|dir| segment_bytes(dir, deps)).sum();
         let surveyor = &Surveyor {
-            node_id: config.node_id,
+            config,
             metadata,
             image,
             deps,
@@ -97,13 +101,11 @@ impl Logs {
         let folders: BTreeSet<&String> = dirs().flat_map(|dir| &dir.folders).collect();
         for (topic, index, partition) in image.partitions_of(node_id) {
             let name = TopicPartition::new(Arc::clone(topic.name()), index);
-            let had_records = |dir: &KafkaDir| dir.recovery_points.get(&name) > Some(&0);
-            if partition.elr.contains(&node_id)
-                && !folders.contains(&name.to_string())
-                && dirs().any(had_records)
-            {
-                let text = format!("the folder {name} is gone, and Kafka had records in it");
-                findings.obstacles.push(text);
+            // Kafka makes the folder with the replica. Before 3.7 nothing else tells that a disk is missing.
+            if partition.elr.contains(&node_id) && !folders.contains(&name.to_string()) {
+                findings.obstacles.push(format!(
+                    "the folder {name} is gone; mount its disk, or start Kafka, let it recover, and stop it"
+                ));
             }
         }
     }
@@ -115,7 +117,8 @@ impl Logs {
         );
         if foreign > 0 {
             findings.left_behind.push(format!(
-                "share groups and the members of streams groups: {foreign} records; committed offsets come along"
+                "share groups and the members of streams groups: {foreign} records; committed offsets come along, and \
+                 expire by the time of their commit unless the group has members again"
             ));
         }
         if unreadable > 0 {
@@ -137,7 +140,9 @@ impl Surveyor<'_> {
                 continue;
             };
             let mut coordinators = Coordinators::default();
+            let mut largest_ms = 0;
             let mut read = |found: &FoundBatch| {
+                largest_ms = largest_ms.max(found.batch.header.max_timestamp);
                 self.progress.add(found.stored_bytes);
                 coordinators.read(&name.topic, &found.batch);
             };
@@ -145,6 +150,7 @@ impl Surveyor<'_> {
             match survey_log(&self.deps.disk, &path, kafka.ending, durable, &mut read) {
                 Ok(log) => {
                     self.judge_log(&kafka, &name, &log, &mut findings);
+                    self.judge_retention(&name, &log, largest_ms, &mut findings);
                     coordinators.add_to(&mut summary);
                     logs.push((name, log));
                 }
@@ -163,7 +169,7 @@ impl Surveyor<'_> {
     }
 
     fn judge_log(&self, dir: &KafkaDir, name: &TopicPartition, log: &LogSurvey, to: &mut Findings) {
-        if !is_replica(self.image, self.node_id, name, log) {
+        if !is_replica(self.image, self.config.node_id, name, log) {
             to.left_behind.push(format!(
                 "{}: no replica of this node, as far as it knows; the first start renames it to {name}-stray",
                 log.path.display()
@@ -191,18 +197,68 @@ impl Surveyor<'_> {
         }
     }
 
+    /// Looks for records that the first round of retention would delete, and Kafka would have kept.
+    fn judge_retention(
+        &self,
+        name: &TopicPartition,
+        log: &LogSurvey,
+        largest_ms: TimestampMs,
+        to: &mut Findings,
+    ) {
+        let setting =
+            |keys| dynamic::of_topic((self.config, &self.metadata.state), &name.topic, keys);
+        if setting(("cleanup.policy", "log.cleanup.policy"))
+            .is_some_and(|it| !it.contains("delete"))
+        {
+            return;
+        }
+        let limit = setting(("retention.bytes", "log.retention.bytes"));
+        let growth: u64 = log
+            .old_segments()
+            .map(|(now, then)| then.saturating_sub(now))
+            .sum();
+        let converted_bytes = log.size_bytes + growth;
+        if growth > 0
+            && limit
+                .and_then(|it| it.parse::<u64>().ok())
+                .is_some_and(|limit| converted_bytes > limit)
+        {
+            to.obstacles.push(format!(
+                "{name} grows to {} in format v2, and retention.bytes would delete its oldest records; raise it in Kafka",
+                size(converted_bytes)
+            ));
+        }
+        let is_for_ever = setting(("retention.ms", "log.retention.ms")) == Some("-1");
+        if largest_ms > self.deps.clock.wall_ms() + FUTURE_MS && !is_for_ever {
+            to.notes.push(format!(
+                "{name} has timestamps in the future. Kafka keeps their segments; Raudal deletes them by the time of \
+                 their last write, unless retention.ms is -1"
+            ));
+        }
+    }
+
     fn judge_dir(&self, dir: &Dir, findings: &mut Findings) {
         let place = dir.kafka.path.display();
         if dir.kafka.ending == Ending::MachineDown {
             findings.notes.push(format!(
-                "{place}: the machine went down while Kafka ran, so its replicas may lack records and follow others; \
-                 where none is complete, run: kcli partition elect-unclean"
+                "{place}: Kafka has not closed it. If its machine went down, its replicas may lack records, so they \
+                 follow others; where none is complete, run: kcli partition elect-unclean. If only its process was \
+                 killed, on this machine, adopt with: raudal adopt --killed"
             ));
         }
         let old = || dir.logs.iter().flat_map(|(_, log)| log.old_segments());
         let growth: u64 = old().map(|(now, then)| then.saturating_sub(now)).sum();
         // One segment at a time is there twice.
         let needed = growth + old().map(|(now, _)| now).max().unwrap_or(0) + SPARE_BYTES;
+        // A conversion that was killed has left its copy, which the next one overwrites.
+        let with_old = dir
+            .logs
+            .iter()
+            .filter(|(_, log)| log.old_segments().next().is_some());
+        let files =
+            with_old.flat_map(|(_, log)| self.deps.disk.list(&log.path).unwrap_or_default());
+        let left = files.filter(|file| file.name.ends_with(".log.cleaned"));
+        let needed = needed.saturating_sub(left.map(|file| file.size_bytes).sum());
         if let Ok(space) = self.deps.disk.space(&dir.kafka.path)
             && space.usable_bytes < needed
         {

@@ -9,6 +9,7 @@
 //! begins again from the check. After it there is nothing left to do.
 
 mod coordinators;
+mod dynamic;
 mod findings;
 mod identity;
 mod kraft;
@@ -72,7 +73,7 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
         true => Vec::new(),
         false => identities.lock(&deps)?,
     };
-    let plan = check(&config, &identities, &deps)?;
+    let plan = check(&config, &identities, args.killed, &deps)?;
     if args.check {
         say("Nothing was changed. Without --check, this node is adopted.");
         return Ok(());
@@ -94,9 +95,19 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
 }
 
 /// Reads everything, and prints what it has found.
-fn check(config: &ServerConfig, identities: &Identities, deps: &LogDeps) -> Result<Plan, Failure> {
+fn check(
+    config: &ServerConfig,
+    identities: &Identities,
+    is_killed: bool,
+    deps: &LogDeps,
+) -> Result<Plan, Failure> {
     let mut findings = Findings::default();
-    let kafka = kraft::read(&config.metadata_log_dir.join(KAFKA_METADATA), deps)?;
+    let kafka = kraft::read(
+        &config.metadata_log_dir.join(KAFKA_METADATA),
+        is_killed,
+        deps,
+    )?;
+    dynamic::judge_logins(config, &kafka.state, &mut findings);
     let cluster_id = &identities.of_metadata.cluster_id;
     let image = translate::image(&kafka.state, cluster_id, &config.properties, &mut findings)?;
     let voters = voters::of(config, &kafka, identities, &mut findings);

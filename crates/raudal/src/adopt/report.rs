@@ -83,7 +83,7 @@ fn node(config: &ServerConfig, kafka: &MetadataLog, image: &MetadataImage, logs:
         let ending = match dir.kafka.ending {
             Ending::Clean { .. } => "closed by Kafka",
             Ending::Killed => "Kafka was killed",
-            Ending::MachineDown => "the machine went down",
+            Ending::MachineDown => "not closed by Kafka",
         };
         let bytes = size(dir.logs.iter().map(|(_, log)| log.size_bytes).sum());
         let (place, count) = (dir.kafka.path.display(), dir.logs.len());

@@ -43,6 +43,16 @@ pub(super) fn of(
              controller.quorum.voters, and change them afterwards"
         ));
     }
+    // A controller whose disk was replaced has the id of a voter, and not what that voter had.
+    let mut recorded = kafka.voters.iter().flat_map(|record| &record.voters);
+    let own = recorded.find(|it| it.voter_id == config.node_id.0);
+    let is_replaced = own.is_some_and(|it| {
+        DirectoryId(it.voter_directory_id) != identities.of_metadata.directory_id
+    });
+    if is_replaced && !matches!(config.quorum, Quorum::Bootstrap(_)) {
+        let text = "this controller's disk had no vote in Kafka; use controller.quorum.bootstrap.servers, as Kafka did";
+        findings.obstacles.push(text.to_owned());
+    }
     if !ids.contains(&config.node_id.0) {
         let text = "this controller had no vote in Kafka; it gets one when the others run";
         findings.notes.push(text.to_owned());

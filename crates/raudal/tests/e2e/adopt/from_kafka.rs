@@ -178,14 +178,14 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
         "open transactions  2: abandoned, open",
         "share groups",
     ];
-    assert_says(&adopt(dir, &["--check"]), 0, &report);
+    assert_says(&adopt(dir, &["--check", "--killed"]), 0, &report);
     assert_eq!(files(dir), before);
     let has_snapshot = |path: &PathBuf| {
         let name = path.to_string_lossy();
         name.ends_with(".checkpoint") && !name.ends_with("-0000000000.checkpoint")
     };
     assert!(before.keys().any(has_snapshot));
-    assert_says(&adopt(dir, &[]), 0, &["Node 1 is adopted"]);
+    assert_says(&adopt(dir, &["--killed"]), 0, &["Node 1 is adopted"]);
 
     let server = Server::start(dir, &[config]);
     let mut expected: Vec<String> = kafkas.iter().map(|it| after_adoption(it)).collect();

@@ -81,6 +81,14 @@ fn node(id: usize, config: &str, metadata: &[(i32, &[Vec<u8>])]) -> TempDir {
     let rest = rest.flat_map(|(epoch, records)| records.iter().map(|it| (*epoch, it)));
     let log = segment([(1, &first)].into_iter().chain(rest));
     put(dir.path(), &format!("__cluster_metadata-0/{SEGMENT}"), log);
+    let has = |name: &&str| {
+        metadata
+            .iter()
+            .any(|(_, records)| records.contains(&topic(name)[0]))
+    };
+    for name in ["t", "early"].into_iter().filter(has).filter(|_| id == 1) {
+        fs::create_dir(dir.path().join(format!("data/{name}-0"))).expect("made");
+    }
     dir
 }
 
@@ -158,7 +166,7 @@ fn what_stands_in_the_way_is_named_and_nothing_is_changed() {
         (
             "recovery-point-offset-checkpoint",
             b"0\n1\nt 0 5\n",
-            "t-0 is gone",
+            "durable up to offset 5",
         ),
         (
             "__cluster_metadata-0/quorum-state",
@@ -176,9 +184,9 @@ fn what_stands_in_the_way_is_named_and_nothing_is_changed() {
         let dir = node(1, LONE, &[(1, &topic("t")), (1, &tiered)]);
         put(dir.path(), name, contents);
         let before = files(dir.path());
-        assert_says(&adopt(dir.path(), &["--check"]), 5, &[said]);
+        assert_says(&adopt(dir.path(), &["--check", "--killed"]), 5, &[said]);
         assert_eq!(files(dir.path()), before);
-        assert_says(&adopt(dir.path(), &[]), 5, &[said]);
+        assert_says(&adopt(dir.path(), &["--killed"]), 5, &[said]);
         let is_as_before = |(path, file): (PathBuf, _)| {
             path == dir.path().join("data")
                 || before.get(&path) == Some(&file)
@@ -186,6 +194,50 @@ fn what_stands_in_the_way_is_named_and_nothing_is_changed() {
         };
         assert!(files(dir.path()).into_iter().all(is_as_before), "{said}");
     }
+}
+
+#[test]
+fn what_would_be_lost_or_opened_without_a_word_stands_in_the_way() {
+    let setting = |resource_type, resource: &str, key: &str, value: &str| {
+        let config = ConfigRecord {
+            resource_type,
+            resource_name: resource.into(),
+            name: key.into(),
+            value: Some(value.into()),
+        };
+        node(
+            1,
+            LONE,
+            &[
+                (1, &topic("t")),
+                (1, &[record(ConfigRecord::RECORD_TYPE, &config)]),
+            ],
+        )
+    };
+    let check =
+        |dir: &TempDir, code, said| assert_says(&adopt(dir.path(), &["--check"]), code, &[said]);
+    let truststore = setting(
+        4,
+        "1",
+        "listener.name.ext.ssl.truststore.location",
+        "/new.pem",
+    );
+    check(&truststore, 5, "was changed while Kafka ran");
+
+    let dir = setting(2, "t", "retention.bytes", "50");
+    check(&dir, 0, "raudal adopt --killed");
+    // Offset, length, CRC-32, format v0, no codec, no key, and the value `a`.
+    let old = b"\0\0\0\0\0\0\0\0\0\0\0\x0f\x51\xdf\x3a\x32\0\0\xff\xff\xff\xff\0\0\0\x01a";
+    put(dir.path(), &format!("t-0/{SEGMENT}"), old);
+    check(&dir, 5, "retention.bytes would delete");
+    fs::remove_dir_all(dir.path().join("data/t-0")).expect("there");
+    check(&dir, 5, "the folder t-0 is gone");
+
+    let metadata = dir.path().join("data/__cluster_metadata-0").join(SEGMENT);
+    let mut bytes = fs::read(&metadata).expect("there");
+    *bytes.last_mut().expect("not empty") ^= 1;
+    fs::write(metadata, bytes).expect("written");
+    check(&dir, 5, "metadata cannot be read");
 }
 
 #[test]

@@ -1,0 +1,47 @@
+//! Kafka's dynamic settings, where the adoption depends on their values.
+
+use config::server::ServerConfig;
+use metadata::ResourceKind;
+
+use super::findings::Findings;
+use super::state::State;
+
+/// A topic's setting on this node: its own, else that of the node, of all brokers, or in the file.
+pub(super) fn of_topic<'a>(
+    (config, state): (&'a ServerConfig, &'a State),
+    topic: &str,
+    (key, broker_key): (&str, &str),
+) -> Option<&'a str> {
+    let get = |kind: ResourceKind, name: &str, key| {
+        let configs = state.configs.get(&(kind.to_wire(), name.into()))?;
+        configs.get(key).map(|value| &**value)
+    };
+    let found = get(ResourceKind::Topic, topic, key)
+        .or_else(|| {
+            get(
+                ResourceKind::Broker,
+                &config.node_id.to_string(),
+                broker_key,
+            )
+        })
+        .or_else(|| get(ResourceKind::Broker, "", broker_key));
+    found
+        .or_else(|| config.properties.get(broker_key))
+        .map(str::trim)
+}
+
+/// Raudal takes certificates and logins from the file alone. An older truststore there would let in who Kafka had
+/// locked out.
+pub(super) fn judge_logins(config: &ServerConfig, state: &State, findings: &mut Findings) {
+    for name in [config.node_id.to_string(), String::new()] {
+        let resource = (ResourceKind::Broker.to_wire(), name.as_str().into());
+        for (key, value) in state.configs.get(&resource).into_iter().flatten() {
+            let is_of_logins = key.split('.').any(|part| part == "ssl" || part == "sasl");
+            if is_of_logins && config.properties.get(key).map(str::trim) != Some(value.trim()) {
+                findings.obstacles.push(format!(
+                    "{key} was changed while Kafka ran, and Raudal reads it from the file; write Kafka's value there"
+                ));
+            }
+        }
+    }
+}
