@@ -46,7 +46,12 @@ impl Side {
 
     /// The same cluster over connections of its own, for requests that wait.
     pub(crate) async fn again(&self) -> Result<Self> {
-        let client = self.client().connect_again().await;
+        // The bootstrap address may be that of a broker which has died since.
+        let (mut config, known) = (self.client().config().clone(), self.client().cluster());
+        config
+            .bootstrap
+            .extend(known.brokers.values().map(|it| it.address.clone()));
+        let client = self.client().connect_again_with(config).await;
         Ok(Self::new(&self.alias, client.map_err(self.blame())?))
     }
 

@@ -285,7 +285,7 @@ impl Logs<'_> {
                 (_, NO_RECORD) if is_expiring && self.there.start > 0 => {}
                 _ => {
                     findings.missing =
-                        Some(findings.missing.map_or(key.offset, |it| it.min(key.offset)))
+                        Some(findings.missing.map_or(key.offset, |it| it.min(key.offset)));
                 }
             }
         }

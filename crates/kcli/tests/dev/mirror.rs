@@ -132,7 +132,9 @@ fn setting(cluster: &Cluster, topic: &str, key: &str) -> String {
     value.unwrap_or_default().to_owned()
 }
 
-pub(crate) fn under_kills(binary: &Path) {
+pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once(
+    binary: &Path,
+) {
     let (a, b) = (Cluster::new(1), Cluster::new(1));
     start(&a, binary, "");
     start(&b, binary, "");
@@ -217,7 +219,7 @@ pub(crate) fn under_kills(binary: &Path) {
     drop(mirror);
 }
 
-pub(crate) fn in_a_broker(binary: &Path) {
+pub(crate) fn a_broker_mirrors_topics_that_come_change_and_go(binary: &Path) {
     let (a, b) = (Cluster::new(1), Cluster::new(1));
     start(&a, binary, "");
     write_file(
@@ -261,7 +263,7 @@ pub(crate) fn in_a_broker(binary: &Path) {
     );
 }
 
-pub(crate) fn migration(binary: &Path) {
+pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &Path) {
     let (a, b) = (Cluster::new(1), Cluster::new(1));
     start(&a, binary, "-c log.retention.hours=-1");
     start(&b, binary, "");

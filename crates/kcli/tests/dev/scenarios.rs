@@ -44,15 +44,15 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     ),
     (
         "a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once",
-        mirror::under_kills,
+        mirror::a_mirror_copies_each_record_once_under_kills_and_a_group_reads_each_once,
     ),
     (
         "a_broker_mirrors_topics_that_come_change_and_go",
-        mirror::in_a_broker,
+        mirror::a_broker_mirrors_topics_that_come_change_and_go,
     ),
     (
         "a_migration_moves_everything_once_and_can_be_taken_back",
-        mirror::migration,
+        mirror::a_migration_moves_everything_once_and_can_be_taken_back,
     ),
     ("a_drill_asks_first_and_respects_protection", drill_asks),
     (

@@ -166,7 +166,7 @@ impl World {
             7 => {
                 self.stored = self.lanes[mirror]
                     .as_ref()
-                    .map_or(self.stored, |it| it.1.position())
+                    .map_or(self.stored, |it| it.1.position());
             }
             8..=12 => self.work(mirror),
             13..=16 if !self.wires.is_empty() => {
@@ -218,7 +218,8 @@ impl World {
             .unwrap();
         match self.mistake {
             Some(Mistake::NewProducer) => {
-                resumed.writer = family.beginning_at(1_000_000 + self.wires.len() as Offset)
+                resumed.writer =
+                    family.beginning_at(1_000_000 + Offset::try_from(self.wires.len()).unwrap());
             }
             Some(Mistake::NoComparison) => resumed.anchor = anchor,
             _ => {}

@@ -12,6 +12,10 @@ impl Patterns {
     /// # Errors
     /// What is wrong with an expression.
     pub fn parse(list: &str) -> Result<Self, String> {
+        // With quotes or a comment in it, the list would match nothing without a word.
+        if let Some(mistake) = config::server::likely_mistake(list) {
+            return Err(mistake.to_string());
+        }
         let items: Vec<&str> = config::items(list).filter(|it| !it.is_empty()).collect();
         if items.is_empty() {
             return Ok(Self(None));

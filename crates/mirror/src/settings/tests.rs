@@ -48,6 +48,7 @@ fn a_wrong_file_is_refused_with_the_key_and_the_cause() {
         ),
         ("a->b.enabled=true", "a->b.enabled: no flow between"),
         ("A -> B.enabled=true", "A: no flow between"),
+        ("A->B.topics=t # only this", "A->B.topics: "),
         ("A->B.topics=*", "A->B.topics: no regular expression"),
         (
             "replication.policy.class=com.example.Own",

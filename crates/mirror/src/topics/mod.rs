@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{AlterOp, ConfigEntry, NewTopic, Resource, ResourceKind};
-use client::metadata::Topic;
+use client::metadata::{Cluster, Topic};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Uuid};
@@ -99,6 +99,12 @@ pub(crate) async fn list(pair: &Pair) -> Result<Vec<Listed>> {
     let (source, target) = (&pair.source, &pair.target);
     let here = source.client().all_topics().await.map_err(source.blame())?;
     let there = target.client().all_topics().await.map_err(target.blame())?;
+    if are_one(&here, &there) {
+        let (source, target) = (&source.alias, &target.alias);
+        return Err(Error::State(format!(
+            "{source} and {target} are the same cluster"
+        )));
+    }
     let chosen = here.topics.values();
     let chosen = chosen.filter(|topic| !topic.is_internal && is_chosen(pair, &topic.name));
     let listed = chosen.map(|topic| {
@@ -111,16 +117,23 @@ pub(crate) async fn list(pair: &Pair) -> Result<Vec<Listed>> {
     });
     let mut listed: Vec<Listed> = listed.collect();
     listed.sort_by(|a, b| a.source.name.cmp(&b.source.name));
-    // An adopted copy of a cluster has its id, and so have its topics until they are changed.
-    let is_itself =
-        |it: &&Listed| it.target.as_deref() == Some(&*it.source) && here.brokers == there.brokers;
-    if let Some(topic) = listed.iter().find(is_itself) {
-        return Err(Error::State(format!(
-            "{} and {} are the same cluster, and {} would be copied into itself",
-            source.alias, target.alias, topic.remote
-        )));
-    }
     Ok(listed)
+}
+
+/// A mirror into its own source would copy its copies for ever. The id alone does not tell, because many clusters have that
+/// of an example.
+fn are_one(a: &Cluster, b: &Cluster) -> bool {
+    let shares_broker = a
+        .brokers
+        .iter()
+        .any(|(id, it)| b.brokers.get(id) == Some(it));
+    let is_shared = |topic: &Arc<Topic>| {
+        !topic.id.is_zero()
+            && b.topics
+                .get(&topic.name)
+                .is_some_and(|it| it.id == topic.id)
+    };
+    a.cluster_id == b.cluster_id && (shares_broker || a.topics.values().any(is_shared))
 }
 
 /// All settings of these topics, in their order.

@@ -58,8 +58,9 @@ pub(super) async fn run(arguments: &Verify, context: &Context) -> Result {
     }
 }
 
+/// Where keys are compared, each of them may have a newer record.
 fn is_uncopied(findings: &Findings) -> bool {
-    findings.same_count == 0 && findings.lag > 0
+    findings.same_count == 0 && findings.lag > 0 && !findings.is_by_key
 }
 
 fn rows<'a>() -> Rows<'a, (String, Verified)> {
