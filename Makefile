@@ -13,7 +13,7 @@ RUNS ?= 2000
 SCENE ?=
 BENCH ?= --quick
 SCALE ?= crowd
-MIRROR ?= kills migrate
+MIRROR ?= kills migrate adopt
 PACKAGES ?=
 SEED ?= 1
 # For tests: two for each processor, see .config/nextest.toml.
@@ -137,7 +137,7 @@ bench-kafka: build ## three brokers beside three of Apache Kafka, in turns; BENC
 	tests/bench/run $(BENCH)
 
 .PHONY: mirror
-mirror: build ## the mirror beside MirrorMaker 2 under kills, and a live Kafka migrated; MIRROR=bench: their CPU (tests/bench/README.md)
+mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over from Kafka; MIRROR=bench: their CPU (tests/bench/README.md)
 	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
 
 .PHONY: scale

@@ -15,6 +15,8 @@ use crate::records::{Batches, Records};
 pub(crate) struct Comparison {
     /// The place after the last record that both have.
     pub(crate) reached: Option<Anchor>,
+    /// That record's leader epoch in the source.
+    pub(crate) leader_epoch: i32,
     /// Records that both have.
     pub(crate) same_count: u64,
     /// Records of the target before the first one that both have.
@@ -48,6 +50,7 @@ pub(crate) async fn compare(
         match wanted.as_ref().filter(|original| copy.is_copy_of(original)) {
             Some(original) => {
                 result.reached = Some(Anchor::new(original.offset + 1, copy.offset + 1));
+                result.leader_epoch = original.leader_epoch;
                 result.same_count += 1;
                 wanted = source.next().await?;
             }

@@ -9,7 +9,7 @@ use client::{IsolationLevel, OffsetSpec};
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use crate::anchors::{Anchor, Anchors, Found};
+use crate::anchors::{Anchor, Anchors, Found, Run};
 use crate::board::Board;
 use crate::formats::{Checkpoint, Position};
 use crate::journal::{self, Past, Pen};
@@ -166,10 +166,17 @@ impl Known {
             Found::After(anchor) if anchor.downstream == end.downstream => {
                 Self::Downstream(end.downstream)
             }
-            _ => Self::Between(
-                anchors.clone(),
-                (position.source_id.clone(), position.target_id.clone()),
-            ),
+            _ => {
+                let mut anchors = anchors.clone();
+                anchors.push(Run {
+                    count: 0,
+                    ..Run::of_record(end)
+                });
+                Self::Between(
+                    anchors,
+                    (position.source_id.clone(), position.target_id.clone()),
+                )
+            }
         }
     }
 }

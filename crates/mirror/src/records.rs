@@ -26,6 +26,7 @@ impl Batches for std::vec::IntoIter<Batch> {
 #[derive(Clone, Debug)]
 pub(crate) struct Item {
     pub(crate) offset: Offset,
+    pub(crate) leader_epoch: i32,
     pub(crate) timestamp_ms: TimestampMs,
     /// Whether the time is that of the broker.
     pub(crate) is_stamped: bool,
@@ -36,6 +37,7 @@ impl Item {
     fn of(header: &BatchHeader, record: Record) -> Self {
         Self {
             offset: header.offset_at(record.offset_delta),
+            leader_epoch: header.partition_leader_epoch.0,
             timestamp_ms: header.timestamp_at(record.timestamp_delta),
             is_stamped: header.timestamp_type() == TimestampType::LogAppendTime,
             record,

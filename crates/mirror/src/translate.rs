@@ -50,7 +50,50 @@ pub(crate) async fn downstream(
     let start = from.downstream.max(there.start);
     let copies = Stretch::committed(&pair.target, &remote, start..end);
     let found = walk(anchor, originals.records(), (start, copies.records())).await?;
-    Ok(found.min(end).max(there.start))
+    let found = found.min(end).max(there.start);
+    // The source has deleted the records that lead from the anchor to the offset, as Kafka Streams does with what it has read.
+    match next.filter(|it| {
+        from.upstream < here.start && it.upstream <= here.end && it.downstream <= there.end
+    }) {
+        Some(next) => Ok(
+            counted_back(pair, partition, upstream.max(here.start), next, found)
+                .await?
+                .unwrap_or(found),
+        ),
+        None => Ok(found),
+    }
+}
+
+/// The offset from which the target has just the source's records from `upstream` to `next`, if there is one from
+/// `earliest` on.
+async fn counted_back(
+    pair: &Pair,
+    partition: &TopicPartition,
+    upstream: Offset,
+    next: Anchor,
+    earliest: Offset,
+) -> Result<Option<Offset>> {
+    let originals = || {
+        Stretch::new(
+            &pair.source,
+            partition,
+            upstream..next.upstream,
+            pair.rules.isolation_level,
+        )
+        .records()
+    };
+    let start = next.downstream - originals().count().await?.cast_signed();
+    if start < earliest {
+        return Ok(None);
+    }
+    let mut copies = Stretch::committed(
+        &pair.target,
+        &pair.remote(partition),
+        start..next.downstream,
+    )
+    .records();
+    let compared = compare(&mut originals(), &mut copies, Rest::Ignored).await?;
+    Ok(compared.missing.is_none().then_some(start))
 }
 
 /// The offset after the copy of the last record of `source`. `target` begins at `start`.

@@ -9,6 +9,7 @@ use client::admin::ConfigEntry;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
 
+use crate::anchors::Anchor;
 use crate::compare::{Comparison, Rest, compare};
 use crate::formats::Position;
 use crate::pair::partitions_of;
@@ -19,6 +20,8 @@ use crate::{Error, Pair, Result, journal};
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 4;
+/// How often a partition is read while retention deletes from it.
+const TRIES_MAX: usize = 3;
 /// The keys of one compacted partition that are compared, in about 1 GB.
 const KEYS_MAX: usize = 14_000_000;
 
@@ -81,7 +84,7 @@ pub async fn verify(
     let count = checks.len();
     let mut checking = stream::iter(checks)
         .map(async |(partition, position, policy)| {
-            let findings = Box::pin(check(pair, &partition, position, policy)).await;
+            let findings = Box::pin(check_at_rest(pair, &partition, position, policy)).await;
             let remote = pair.remote_name(&partition.topic);
             Verified {
                 partition,
@@ -99,12 +102,43 @@ pub async fn verify(
     Ok(verified)
 }
 
-async fn check(
+/// A difference counts only if retention has deleted nothing while the logs were read.
+async fn check_at_rest(
     pair: &Pair,
     partition: &TopicPartition,
     position: Option<&Position>,
     policy: Policy,
 ) -> Result<Findings> {
+    let remote = pair.remote(partition);
+    for _ in 0..TRIES_MAX {
+        let (findings, starts) = check(pair, partition, position, policy).await?;
+        if findings.missing.is_none() && findings.extra_count == 0 {
+            return Ok(findings);
+        }
+        let here = pair
+            .source
+            .bounds(partition, pair.rules.isolation_level)
+            .await?;
+        let there = pair
+            .target
+            .bounds(&remote, IsolationLevel::ReadCommitted)
+            .await?;
+        if starts == Anchor::new(here.start, there.start) {
+            return Ok(findings);
+        }
+    }
+    Err(Error::State(format!(
+        "retention deletes records of {partition} faster than they are compared"
+    )))
+}
+
+/// The findings, and where the logs began.
+async fn check(
+    pair: &Pair,
+    partition: &TopicPartition,
+    position: Option<&Position>,
+    policy: Policy,
+) -> Result<(Findings, Anchor)> {
     let here = pair
         .source
         .bounds(partition, pair.rules.isolation_level)
@@ -115,10 +149,11 @@ async fn check(
         .max(here.start);
     let lag = here.end - copied_end;
     if position.is_none() {
-        return Ok(Findings {
+        let findings = Findings {
             lag,
             ..Findings::default()
-        });
+        };
+        return Ok((findings, Anchor::ORIGIN));
     }
     let remote = pair.remote(partition);
     let there = pair
@@ -141,11 +176,12 @@ async fn check(
     } else {
         logs.in_order().await
     };
-    Ok(Findings {
+    let findings = Findings {
         is_by_key: policy.is_compacted,
         lag,
         ..findings?
-    })
+    };
+    Ok((findings, Anchor::new(logs.here.start, logs.there.start)))
 }
 
 /// The `cleanup.policy` of a topic and of its copy together.

@@ -291,13 +291,26 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     let copying = Running::start(&b, &format!("migrate run {from}"));
     wait_for("records", || !records(&b, "t").is_empty());
     produce(&a, "t", 1000..2000).ok();
+    wait_for("all records", || records(&b, "t").len() == 2000);
     drop(copying);
+    // As Kafka Streams does with what it has read: the offset cannot be found from the records before it.
+    let originals = committed(&a, "t");
+    for partition in a.kcli("group lag g -o json").ok().json()[0]["partitions"]
+        .as_array()
+        .expect("a list")
+    {
+        let (index, offset) = (&partition["partition"], &partition["committed"]);
+        if offset.is_i64() {
+            a.kcli(&format!("topic trim t -p {index} --before {offset} --yes"))
+                .ok();
+        }
+    }
     let cut_over = format!("migrate run {from} --cut-over --quiet-for 1s -o json");
     b.kcli(&cut_over).exits(5);
     let summary = b.kcli(&format!("{cut_over} --yes")).ok().json();
-    let expected = json!({"topics": 1, "partitions": 2, "recordsCompared": 2000, "groups": 1, "acls": 1, "quotas": 0});
+    let expected = json!({"topics": 1, "partitions": 2, "recordsCompared": 1667, "groups": 1, "acls": 1, "quotas": 0});
     assert_eq!(summary, expected);
-    assert!(records(&b, "t") == committed(&a, "t"));
+    assert!(records(&b, "t") == originals);
     read.extend(read_on(&b, "t", "-e"));
     read.sort_unstable();
     assert_eq!(read, (0..2000).collect::<Vec<_>>());

@@ -19,6 +19,8 @@ use crate::{Error, Result};
 
 /// Smaller batches are joined if several come at once.
 const SMALL_BYTES: usize = 4 * 1024;
+/// With fewer records that are not compressed, larger ones are joined too.
+const FEW_RECORDS: i32 = 100;
 /// The size up to which records are joined, before compression.
 const JOINED_BYTES: usize = 256 * 1024;
 
@@ -100,11 +102,13 @@ impl Packer {
     /// Packs the records from this offset on. After an error the packer must not be used again.
     pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<Parcel>> {
         let mut parcels = Vec::new();
+        let mut left_bytes: usize = batches.iter().map(|batch| batch.bytes.len()).sum();
         for batch in batches {
-            let header = &batch.header;
-            let is_worth_joining = batches.len() > 1 && batch.bytes.len() < self.small_bytes;
+            let (header, expected_bytes) = (&batch.header, left_bytes);
+            left_bytes -= batch.bytes.len();
+            let is_worth_joining = batches.len() > 1 && self.is_small(header);
             if header.base_offset < from || is_worth_joining || !self.may_pass(header) {
-                self.rebuild(batch, from, &mut parcels)?;
+                self.rebuild(batch, from, expected_bytes, &mut parcels)?;
                 continue;
             }
             self.close(&mut parcels)?;
@@ -117,6 +121,18 @@ impl Packer {
         Ok(parcels)
     }
 
+    /// Whether its records cost less to write again than a request of their own does.
+    fn is_small(&self, header: &BatchHeader) -> bool {
+        let has_few =
+            header.record_count < FEW_RECORDS && header.compression() == Ok(Compression::None);
+        header.size_in_bytes()
+            < if has_few {
+                JOINED_BYTES / 4
+            } else {
+                self.small_bytes
+            }
+    }
+
     /// Whether the target would store the records as the source shows them.
     fn may_pass(&self, header: &BatchHeader) -> bool {
         i64::from(header.record_count) == header.next_offset() - header.base_offset
@@ -125,7 +141,14 @@ impl Packer {
             && header.size_in_bytes() <= self.batch_bytes_max
     }
 
-    fn rebuild(&mut self, batch: &Batch, from: Offset, parcels: &mut Vec<Parcel>) -> Result<()> {
+    /// `expected_bytes`: this batch and those after it, so that a new one is allocated once.
+    fn rebuild(
+        &mut self,
+        batch: &Batch,
+        from: Offset,
+        expected_bytes: usize,
+        parcels: &mut Vec<Parcel>,
+    ) -> Result<()> {
         let header = &batch.header;
         let compression = header.compression();
         let compression = compression.map_err(|error| Error::batch(header.base_offset, &error))?;
@@ -144,7 +167,8 @@ impl Packer {
             // A time that is too far from the first one's needs a batch of its own, too.
             if open.is_none_or(|open| open.add(&item, header).is_err()) {
                 self.close(parcels)?;
-                let added = self.open.insert(Open::new(compression)).add(&item, header);
+                let open = Open::new(compression, expected_bytes.min(room));
+                let added = self.open.insert(open).add(&item, header);
                 added.map_err(|error| Error::batch(header.base_offset, &error))?;
             }
         }
@@ -175,9 +199,9 @@ impl Packer {
 }
 
 impl Open {
-    fn new(compression: Compression) -> Self {
+    fn new(compression: Compression, capacity_bytes: usize) -> Self {
         Self {
-            builder: BatchBuilder::new(compression),
+            builder: BatchBuilder::with_capacity(compression, capacity_bytes),
             compression,
             offsets: Vec::new(),
             leader_epoch: -1,

@@ -55,6 +55,8 @@ pub(super) struct Known {
 pub(super) struct Resumed {
     pub(super) anchor: Anchor,
     pub(super) writer: Writer,
+    /// Of the source's record before the anchor, if the comparison has found it; else -1.
+    pub(super) leader_epoch: i32,
 }
 
 /// Compares the logs from the anchor on. `target` begins one offset earlier, with the last batch that is known to be
@@ -79,7 +81,9 @@ pub(super) async fn resume(
     let is_doubtful = known.is_compacted && compared.earlier_count + compared.other_count > 0;
     let reached = compared.reached.filter(|_| !is_doubtful).unwrap_or(anchor);
     let writer = target.into_batches().writer;
+    let is_found = compared.reached == Some(reached) && reached.upstream >= known.copied_end;
     Ok(Resumed {
+        leader_epoch: if is_found { compared.leader_epoch } else { -1 },
         anchor: match reached.upstream < known.copied_end {
             true => Anchor::new(known.copied_end, reached.downstream),
             false => reached,

@@ -108,14 +108,23 @@ impl Start {
         let has_skipped = resumed.anchor.upstream < here.start;
         if has_skipped && resumed.anchor.upstream > 0 {
             self.warn(&format!(
-                "offsets {} to {} were deleted in the source before they were copied",
+                "offsets {} to {} were deleted in the source, perhaps before they were copied",
                 resumed.anchor.upstream,
                 here.start - 1
             ));
         }
-        resumed.anchor.upstream = resumed.anchor.upstream.max(here.start);
+        if has_skipped {
+            resumed.anchor.upstream = here.start;
+            // The copy lacks the source's first record, so all that it has is older.
+            if !self.route.is_compacted {
+                resumed.anchor.downstream = there.end;
+            }
+        }
         let is_moved = resumed.anchor.upstream != known.anchor.upstream;
-        let leader_epoch = if is_moved { -1 } else { leader_epoch };
+        let leader_epoch = match is_moved {
+            true => resumed.leader_epoch,
+            false => leader_epoch,
+        };
         let mut position = Position {
             source_id: source.id(),
             target_id: target.id(),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use client::admin::{QuotaFilter, QuotaListing};
 use tokio::time::{Instant, sleep};
+use types::TopicPartition;
 
 use super::{LOOK_EVERY, Look, Migration, Progress, gate};
 use crate::board::Board;
@@ -79,6 +80,18 @@ impl Migration {
         let mut translator = Translator::default();
         for group in &groups {
             let checkpoints = translator.checkpoints(pair, board, group).await?;
+            let exists = |it: &&TopicPartition| {
+                look.ends
+                    .binary_search_by(|(known, _)| known.cmp(it))
+                    .is_ok()
+            };
+            if checkpoints.len() < group.offsets.keys().filter(exists).count() {
+                let message = format!(
+                    "a topic of group {} has changed just now; run it again",
+                    group.name
+                );
+                return Err(Error::State(message));
+            }
             groups::commit(&pair.target, &checkpoints, Existing::Replaced, false).await?;
         }
         // A client that has come back meanwhile would have left something behind.

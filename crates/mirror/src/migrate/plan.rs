@@ -6,7 +6,7 @@ use std::sync::Arc;
 use client::IsolationLevel;
 use client::admin::GroupType;
 use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
-use types::TopicPartition;
+use types::{Offset, TopicPartition};
 
 use super::Migration;
 use super::cut_over::quotas;
@@ -83,9 +83,22 @@ impl Migration {
                     topic.existing_count, topic.partition_count
                 ));
             }
+            let source_id = pair
+                .source
+                .client()
+                .cluster()
+                .topics
+                .get(name.as_str())
+                .map(|it| it.id.to_string());
             for index in (0..).take(topic.existing_count) {
                 let partition = TopicPartition::new(name.as_str(), index);
-                if !positions.contains_key(&partition) && self.has_other_records(&partition).await?
+                let position = positions.get(&partition);
+                let copied_id = position.and_then(|it| it.source_id.as_ref());
+                let is_former = copied_id.is_some_and(|id| Some(id) != source_id.as_ref());
+                let from = position.filter(|_| !is_former).and_then(|it| it.target_end);
+                if self
+                    .has_other_records(&partition, from.unwrap_or(0), is_former)
+                    .await?
                 {
                     plan.obstacles.push(format!(
                         "{name} has records in the target; delete it there, or leave it out"
@@ -111,15 +124,24 @@ impl Migration {
         Ok(())
     }
 
-    /// Whether a partition of the target begins with records that this migration has not written.
-    async fn has_other_records(&self, partition: &TopicPartition) -> Result<bool> {
+    /// Whether a partition of the target has records from this offset on that are no copies. With `is_former` none is: the
+    /// source's topic was created again.
+    async fn has_other_records(
+        &self,
+        partition: &TopicPartition,
+        from: Offset,
+        is_former: bool,
+    ) -> Result<bool> {
         let (target, all) = (&self.pair.target, IsolationLevel::ReadUncommitted);
         let bounds = target.bounds(partition, all).await?;
-        let first = Stretch::new(target, partition, bounds, all)
-            .next_batch()
-            .await?;
+        let mut batches = Stretch::new(target, partition, bounds.start.max(from)..bounds.end, all);
         let family = Family::of(&self.pair.source.alias);
-        Ok(first.is_some_and(|batch| !family.has(batch.header.producer_id)))
+        while let Some(batch) = batches.next_batch().await? {
+            if is_former || !family.has(batch.header.producer_id) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     async fn check_acls(&self, plan: &mut Plan) -> Result<()> {
@@ -199,6 +221,14 @@ impl Migration {
             ));
         }
         let listed = groups::list(&self.pair.source).await?;
+        let staying = listed
+            .iter()
+            .filter(|it| !self.pair.rules.groups.has(&it.group_id));
+        if let count @ 1.. = staying.count() {
+            plan.remarks.push(format!(
+                "groups that stay, and whose offsets in these topics cannot follow later: {count}"
+            ));
+        }
         let of_type = |wanted| listed.iter().filter(|it| it.group_type == wanted).count();
         if let count @ 1.. = of_type(GroupType::Share) {
             plan.remarks

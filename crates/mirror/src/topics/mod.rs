@@ -85,7 +85,8 @@ impl Listed {
 pub(crate) fn is_chosen(pair: &Pair, name: &str) -> bool {
     let (rules, naming) = (&pair.rules, &pair.rules.naming);
     match rules.purpose {
-        Purpose::Migration => rules.topics.has(name),
+        // Kafka does not call this topic internal, and its tiered storage stops if it is closed.
+        Purpose::Migration => rules.topics.has(name) && name != "__remote_log_metadata",
         Purpose::Mirror => {
             (rules.topics.has(name) || (rules.copies_heartbeats && naming.is_heartbeats(name)))
                 && !naming.is_internal(name)

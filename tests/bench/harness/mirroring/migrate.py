@@ -25,16 +25,10 @@ def run(tools: Tools) -> None:
         kafka = stack.enter_context(cluster.running(tools.kafka, tools.work, properties=SERVERS + RULES + OF_KAFKA))
         raudal = stack.enter_context(cluster.running(tools.raudal, tools.work, properties=SERVERS + RULES))
         old, new = kafka.bootstrap, raudal.bootstrap
-        for topic, configs in TOPICS.items():
-            records.create(old, topic, configs)
+        writers = load(old)
         tools.run("-b", old, "acl", "create", "ana", "read", "topic", "orders")
         tools.run("-b", old, "quota", "create", "user", "ana", "produce=1MiB")
         migrate = ["-b", new, "migrate", "run", "--from", old]
-        writers = [
-            records.Writer(old, "orders"),
-            records.Writer(old, "payments", is_transactional=True),
-            records.Writer(old, "prices", key_count=2000),
-        ]
         with records.writing(*writers):
             time.sleep(15)
             before = {topic: records.read_as_group(old, f"of-{topic}", topic, 3333) for topic in ("orders", "payments")}
@@ -43,7 +37,7 @@ def run(tools: Tools) -> None:
                 strike(copying, kafka, raudal)
             say(copying.log.read_text().rstrip())
         tools.run(*migrate, "--cut-over", "--quiet-for", "3s", "--yes")
-        compare(old, new)
+        compare(contents(old, "read_committed"), contents(new, "read_uncommitted"))
         for topic, part in before.items():
             after = records.read_as_group(new, f"of-{topic}", topic, 10**9)
             say(records.check_read_once(f"group of-{topic} in Kafka and Raudal", [part, after], records.read(old, topic)))
@@ -56,6 +50,33 @@ def run(tools: Tools) -> None:
         tools.run(*migrate, status=1)
         tools.run("-b", new, "migrate", "reopen", "--from", old, "--yes")
         wait_for("Kafka to take records again", lambda: refusal(old) is None, 30)
+        check_marker_passes(tools, old)
+
+
+def load(bootstrap: str) -> list[records.Writer]:
+    """Creates the topics, and returns a writer for each."""
+    for topic, configs in TOPICS.items():
+        records.create(bootstrap, topic, configs)
+    return [
+        records.Writer(bootstrap, "orders"),
+        records.Writer(bootstrap, "payments", is_transactional=True),
+        records.Writer(bootstrap, "prices", key_count=2000),
+    ]
+
+
+def check_marker_passes(tools: Tools, bootstrap: str) -> None:
+    """The first of the two limits with which a cut-over closes a topic lets an open transaction end."""
+    records.create(bootstrap, "narrow")
+    producer = Producer(records.settings(bootstrap, transactional_id="narrow"))
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce("narrow", "last", partition=0)
+    producer.flush(60)
+    tools.run("-b", bootstrap, "config", "set", "topic/narrow", "max.message.bytes=78", line_count=1)
+    time.sleep(2)
+    producer.commit_transaction(60)
+    wait_for("the marker", lambda: len(records.read(bootstrap, "narrow")[0]) == 1, 30)
+    say("Kafka ends a transaction under that limit")
 
 
 def strike(copying: Program, *clusters: cluster.Cluster) -> None:
@@ -75,14 +96,17 @@ def strike(copying: Program, *clusters: cluster.Cluster) -> None:
     copying.kill()
 
 
-def compare(old: str, new: str) -> None:
-    for topic, configs in TOPICS.items():
-        originals, copies = records.read(old, topic), records.read(new, topic, "read_uncommitted")
-        if "cleanup.policy" in configs:
-            originals, copies = ([{it.key: it for it in part} for part in log] for log in (originals, copies))
-        check(originals == copies, f"{topic} differs")
-        unit = "keys with the same newest record" if "cleanup.policy" in configs else "records, the same in the same order"
-        say(f"{topic}: {sum(map(len, copies)):,} {unit}")
+def contents(bootstrap: str, isolation: str) -> dict[str, list]:
+    """The records of each partition; of a compacted topic the newest of each key."""
+    logs = {topic: records.read(bootstrap, topic, isolation) for topic in TOPICS}
+    return logs | {"prices": [{it.key: it for it in partition} for partition in logs["prices"]]}
+
+
+def compare(originals: dict[str, list], copies: dict[str, list]) -> None:
+    for topic, partitions in copies.items():
+        check(originals[topic] == partitions, f"{topic} differs")
+        unit = "keys with the same newest record" if topic == "prices" else "records, the same in the same order"
+        say(f"{topic}: {sum(map(len, partitions)):,} {unit}")
 
 
 def refusal(bootstrap: str) -> int | None:

@@ -34,11 +34,11 @@ class Tools:
         command = [str(self.kcli), "mirror", "run", str(file), "--to", target]
         return Program("kcli mirror", command, self.work / f"kcli-{target}.log")
 
-    def run(self, *words: object, status: int = 0) -> str:
-        """Runs kcli, and shows the command with what it prints."""
+    def run(self, *words: object, status: int = 0, line_count: int = 0) -> str:
+        """Runs kcli, and shows the command with what it prints, or with so many of its last lines."""
         say("$ kcli " + " ".join(str(word).replace(f"{self.work}/", "") for word in words))
         done = subprocess.run([self.kcli, *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        say(done.stdout.rstrip())
+        say("\n".join(done.stdout.splitlines()[-line_count * (done.returncode == status) :]))
         check(done.returncode == status, f"exit code {done.returncode}, not {status}")
         return done.stdout
 

@@ -150,7 +150,10 @@ fn report(summary: &Summary) -> Report {
         .with("groups", "groups", fact(summary.group_count))
         .with("rules of access", "acls", fact(summary.acl_count))
         .with("quotas", "quotas", fact(summary.quota_count))
-        .shown_only("next", "start the clients with Raudal's address")
+        .shown_only(
+            "next",
+            "start the clients with Raudal's address; Kafka Streams with an empty state.dir",
+        )
         .into_parts();
     Report::new(&json, Page::default().facts(shown))
 }
