@@ -33,8 +33,10 @@ const IN_FLIGHT_MAX: usize = 16;
 /// Partitions that are compared at the same time.
 const STARTS_MAX: usize = 16;
 const FETCH_WAIT: Duration = Duration::from_millis(500);
-/// The wait of a fetch that leaves out a partition which will soon have room again.
-const SHORT_FETCH_WAIT: Duration = Duration::from_millis(5);
+/// The wait of a fetch that leaves out a partition which will soon have room again, or that follows one with records.
+const SHORT_FETCH_WAIT: Duration = Duration::from_millis(10);
+/// What the latter waits for. Else a mirror that keeps up would spend two requests on every batch of every producer.
+const FLOWING_BYTES: i32 = 512 * 1024;
 /// The pause after a partition's first failure. It doubles up to [`PAUSE_MAX`].
 const PAUSE: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -88,6 +90,8 @@ struct Running {
 struct Reader {
     tickets: BTreeSet<Ticket>,
     is_busy: bool,
+    /// Whether its last answer had records.
+    is_flowing: bool,
     /// Moves the first partition of each fetch: only that one gets a batch above its limit.
     turn: usize,
 }
@@ -295,10 +299,10 @@ impl Copier {
             let is_whole = tickets.len() == reader.tickets.len();
             let config = ConsumerConfig {
                 isolation_level: self.pair.rules.isolation_level,
-                fetch_wait_max: if is_whole {
-                    FETCH_WAIT
-                } else {
-                    SHORT_FETCH_WAIT
+                fetch_min_bytes: if reader.is_flowing { FLOWING_BYTES } else { 1 },
+                fetch_wait_max: match is_whole && !reader.is_flowing {
+                    true => FETCH_WAIT,
+                    false => SHORT_FETCH_WAIT,
                 },
                 fetch_bytes_max: FETCH_BYTES_MAX,
                 ..ConsumerConfig::default()
@@ -351,7 +355,11 @@ impl Copier {
     fn on_answer(&mut self, answer: Answer) {
         match answer {
             Answer::Fetched(node_id, tickets, outcome) => {
-                self.readers.entry(node_id).or_default().is_busy = false;
+                let reader = self.readers.entry(node_id).or_default();
+                let mut slices = outcome.iter().flat_map(|it| &it.slices);
+                reader.is_flowing =
+                    slices.any(|(_, slice)| slice.as_ref().is_ok_and(|it| it.span.is_some()));
+                reader.is_busy = false;
                 self.on_fetched(&tickets, outcome);
             }
             Answer::Written(node_id, results) => {
