@@ -46,6 +46,11 @@ mod wording;
 
 use inspect::{bytes_text, when};
 
+/// Fetches come in buffers of megabytes. The system's allocator maps each anew, which cost a mirror 250 page faults a
+/// megabyte.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> std::process::ExitCode {
     app::main()
 }

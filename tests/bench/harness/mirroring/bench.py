@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import itertools
 import json
 import random
 import statistics
@@ -12,16 +13,15 @@ from .. import cluster, proc
 from . import records
 from .programs import Program, Tools, running, say, wait_for
 
-# With larger batches than its default, MirrorMaker 2 is as cheap as it gets.
 FILE = """\
 clusters = {alias}, B
 {alias}.bootstrap.servers = {source}
 B.bootstrap.servers = {target}
 {alias}->B.enabled = true
-B.producer.batch.size = 262144
-B.producer.linger.ms = 20
 B.producer.compression.type = {codec}
 """
+# MirrorMaker 2 is cheaper with larger batches than its default.
+TUNED = "B.producer.batch.size = 262144\nB.producer.linger.ms = 20\n"
 OWN_TOPICS = ["", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."]
 PARTITIONS = 6
 RECORD_COUNT = 500_000
@@ -33,7 +33,7 @@ SHAPES = [(1000, 16_384, "none"), (1000, 262_144, "lz4"), (100, 1000, "none")]
 
 def run(tools: Tools) -> None:
     say(json.dumps(proc.describe()))
-    for shape in SHAPES:
+    for shape, tuning in itertools.product(SHAPES, ("", TUNED)):
         with contextlib.ExitStack() as stack:
             source, target = (stack.enter_context(lone(tools, name)).bootstrap for name in ("source", "target"))
             records.create(source, "events", partitions=PARTITIONS)
@@ -41,11 +41,11 @@ def run(tools: Tools) -> None:
             for alias, make in (("ours", tools.ours), ("theirs", tools.theirs)):
                 file = tools.work / f"{alias}.properties"
                 factors = "".join(f"{topic}replication.factor = 1\n" for topic in OWN_TOPICS)
-                file.write_text(FILE.format(alias=alias, source=source, target=target, codec=shape[2]) + factors)
+                file.write_text(FILE.format(alias=alias, source=source, target=target, codec=shape[2]) + factors + tuning)
                 program = dataclasses.replace(make(file, "B"), log=tools.work / f"{alias}.log")
                 programs[alias] = stack.enter_context(running(program))
             rounds = [one_round(shape, programs, source, target) for _ in range(WARM_ROUNDS + ROUNDS)]
-            report(shape, rounds[WARM_ROUNDS:], programs)
+            report(shape, "tuned" if tuning else "default", rounds[WARM_ROUNDS:], programs)
 
 
 def lone(tools: Tools, name: str) -> contextlib.AbstractContextManager[cluster.Cluster]:
@@ -73,12 +73,12 @@ def one_round(shape: tuple[int, int, str], programs: dict[str, Program], source:
     return [RECORD_COUNT * record_bytes / 1e6 / (end - start) for start, end in zip(before, after)]
 
 
-def report(shape: tuple[int, int, str], rounds: list[list[float]], programs: dict[str, Program]) -> None:
+def report(shape: tuple[int, int, str], tuning: str, rounds: list[list[float]], programs: dict[str, Program]) -> None:
     ours, theirs = (statistics.median(column) for column in zip(*rounds))
     ratios = sorted(a / b for a, b in rounds)
     memory = [round(proc.rss_bytes(it.process.pid, "VmHWM:") / 1e6) for it in programs.values()]
     say(
         f"records of {shape[0]} B in batches of {shape[1]:,} B, {shape[2]}: MB a CPU second: kcli {ours:,.0f}, "
-        f"MirrorMaker 2 {theirs:,.0f}, ratio {statistics.median(ratios):.1f} ({ratios[0]:.1f} to {ratios[-1]:.1f}); "
+        f"MirrorMaker 2 ({tuning}) {theirs:,.0f}, ratio {statistics.median(ratios):.1f} ({ratios[0]:.1f} to {ratios[-1]:.1f}); "
         f"MB of memory: {memory[0]} and {memory[1]}"
     )
