@@ -179,6 +179,9 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     read.extend(read_on(&b, "A.t", "-n 1111"));
     b.kcli("mirror failover mm2 -g g --from B").ok();
     read.extend(read_on(&a, "t", "-n 555"));
+    wait_for("a checkpoint, whose fields are compared", || {
+        b.kcli("mirror status mm2 -o json").json()[0]["checkpoints"][0].is_object()
+    });
     fields::of_lines_stay(
         &b,
         "mirror.txt",
