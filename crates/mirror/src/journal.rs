@@ -7,7 +7,7 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::producer::Record;
 use client::{IsolationLevel, Producer, ProducerConfig};
-use types::{ErrorCode, TimestampMs, TopicPartition};
+use types::{TimestampMs, TopicPartition};
 
 use crate::anchors::{Anchors, Run};
 use crate::board::Board;
@@ -16,7 +16,7 @@ use crate::pair::partitions_of;
 use crate::records::Item;
 use crate::settings::Rules;
 use crate::stretch::Stretch;
-use crate::{Pair, Result, Side};
+use crate::{Pair, Result, Side, topics};
 
 /// MirrorMaker's default for its own topics.
 const REPLICAS_MAX: i16 = 3;
@@ -55,13 +55,8 @@ pub(crate) async fn ensure(side: &Side, name: &str, factor: Option<i16>, past: P
         assignment: Vec::new(),
         configs,
     };
-    let created = side.admin.create_topics(&[topic], false).await;
-    match created.map_err(side.blame())?.pop() {
-        Some((_, Err(error))) if error.code() != Some(ErrorCode::TopicAlreadyExists) => {
-            Err(side.blame()(error))
-        }
-        _ => Ok(()),
-    }
+    let mut errors = topics::create(side, &[topic], false).await?;
+    errors.remove(name).map_or(Ok(()), Err)
 }
 
 /// Shows every record of a topic to `see`, partition by partition. A topic that does not exist has none.

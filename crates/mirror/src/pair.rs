@@ -144,6 +144,21 @@ impl Pair {
         TopicPartition::new(self.remote_name(&partition.topic), partition.partition)
     }
 
+    /// The offsets of a partition that the flow may read.
+    pub(crate) async fn source_bounds(&self, partition: &TopicPartition) -> Result<Range<Offset>> {
+        self.source
+            .bounds(partition, self.rules.isolation_level)
+            .await
+    }
+
+    /// The offsets of its copy, up to the last stable offset.
+    pub(crate) async fn copy_bounds(&self, partition: &TopicPartition) -> Result<Range<Offset>> {
+        let remote = self.remote(partition);
+        self.target
+            .bounds(&remote, IsolationLevel::ReadCommitted)
+            .await
+    }
+
     /// The cluster with the offset syncs, and their topic.
     pub(crate) fn offset_syncs(&self) -> (&Side, String) {
         let (side, other) = match self.rules.own_topics.are_syncs_in_target {

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::records::{Batches, Records};
-use crate::{Error, Result, Side};
+use crate::{Error, Pair, Result, Side};
 
 /// The first fetch is small, because most stretches are. Each further one is twice as large.
 const FIRST_BYTES: i32 = 32 * 1024;
@@ -55,6 +55,20 @@ impl Stretch {
         offsets: Range<Offset>,
     ) -> Self {
         Self::new(side, partition, offsets, IsolationLevel::ReadCommitted)
+    }
+
+    /// A stretch of a partition of the source, as the flow reads it.
+    pub(crate) fn of_source(
+        pair: &Pair,
+        partition: &TopicPartition,
+        offsets: Range<Offset>,
+    ) -> Self {
+        Self::new(&pair.source, partition, offsets, pair.rules.isolation_level)
+    }
+
+    /// A stretch of that partition's copy.
+    pub(crate) fn of_copy(pair: &Pair, partition: &TopicPartition, offsets: Range<Offset>) -> Self {
+        Self::committed(&pair.target, &pair.remote(partition), offsets)
     }
 
     pub(crate) fn records(self) -> Records<Self> {

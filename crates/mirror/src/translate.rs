@@ -3,7 +3,6 @@
 //! The answer is exact where the mirror remembers it, or where both logs still have the records before the offset.
 //! Otherwise it is too early: records are read twice, and none is skipped.
 
-use client::IsolationLevel;
 use types::{Offset, TopicPartition};
 
 use crate::anchors::{Anchor, Anchors, Found};
@@ -20,11 +19,7 @@ pub(crate) async fn downstream(
     anchors: &Anchors,
     earlier: Option<Anchor>,
 ) -> Result<Offset> {
-    let (remote, isolation_level) = (pair.remote(partition), pair.rules.isolation_level);
-    let there = pair
-        .target
-        .bounds(&remote, IsolationLevel::ReadCommitted)
-        .await?;
+    let there = pair.copy_bounds(partition).await?;
     let none = Anchors::default();
     let anchors = if anchors.end_by(there.end) {
         anchors
@@ -41,14 +36,14 @@ pub(crate) async fn downstream(
         .into_iter()
         .chain(earlier)
         .max_by_key(|it| it.downstream);
-    let here = pair.source.bounds(partition, isolation_level).await?;
+    let here = pair.source_bounds(partition).await?;
     let from = anchor.unwrap_or(Anchor::ORIGIN);
     let next = anchors.first_after(Anchor::new(upstream, from.downstream));
     let end = next.map_or(there.end, |it| it.downstream.min(there.end));
     let originals = from.upstream.max(here.start)..upstream.min(here.end);
-    let originals = Stretch::new(&pair.source, partition, originals, isolation_level);
+    let originals = Stretch::of_source(pair, partition, originals);
     let start = from.downstream.max(there.start);
-    let copies = Stretch::committed(&pair.target, &remote, start..end);
+    let copies = Stretch::of_copy(pair, partition, start..end);
     let found = walk(anchor, originals.records(), (start, copies.records())).await?;
     let found = found.min(end).max(there.start);
     // The source has deleted the records that lead from the anchor to the offset, as Kafka Streams does with what it has read.
@@ -73,25 +68,12 @@ async fn counted_back(
     next: Anchor,
     earliest: Offset,
 ) -> Result<Option<Offset>> {
-    let originals = || {
-        Stretch::new(
-            &pair.source,
-            partition,
-            upstream..next.upstream,
-            pair.rules.isolation_level,
-        )
-        .records()
-    };
+    let originals = || Stretch::of_source(pair, partition, upstream..next.upstream).records();
     let start = next.downstream - originals().count().await?.cast_signed();
     if start < earliest {
         return Ok(None);
     }
-    let mut copies = Stretch::committed(
-        &pair.target,
-        &pair.remote(partition),
-        start..next.downstream,
-    )
-    .records();
+    let mut copies = Stretch::of_copy(pair, partition, start..next.downstream).records();
     let compared = compare(&mut originals(), &mut copies, Rest::Ignored).await?;
     Ok(compared.missing.is_none().then_some(start))
 }
@@ -126,20 +108,16 @@ pub(crate) async fn upstream(
     (partition, downstream): (&TopicPartition, Offset),
     anchors: &Anchors,
 ) -> Result<Offset> {
-    let (remote, isolation_level) = (pair.remote(partition), pair.rules.isolation_level);
-    let there = pair
-        .target
-        .bounds(&remote, IsolationLevel::ReadCommitted)
-        .await?;
+    let there = pair.copy_bounds(partition).await?;
     let from = anchors
         .before_downstream(downstream)
         .filter(|_| anchors.end_by(there.end));
     let from = from.unwrap_or(Anchor::ORIGIN);
-    let here = pair.source.bounds(partition, isolation_level).await?;
+    let here = pair.source_bounds(partition).await?;
     let originals = from.upstream.max(here.start)..here.end;
-    let mut originals = Stretch::new(&pair.source, partition, originals, isolation_level).records();
+    let mut originals = Stretch::of_source(pair, partition, originals).records();
     let copies = from.downstream.max(there.start)..downstream.min(there.end);
-    let mut copies = Stretch::committed(&pair.target, &remote, copies).records();
+    let mut copies = Stretch::of_copy(pair, partition, copies).records();
     let compared = compare(&mut originals, &mut copies, Rest::Ignored).await?;
     let reached = compared.reached.unwrap_or(from);
     Ok(reached.upstream.min(here.end).max(here.start))

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
-use client::IsolationLevel;
 use client::admin::ConfigEntry;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
@@ -109,20 +108,13 @@ async fn check_at_rest(
     position: Option<&Position>,
     policy: Policy,
 ) -> Result<Findings> {
-    let remote = pair.remote(partition);
     for _ in 0..TRIES_MAX {
         let (findings, starts) = check(pair, partition, position, policy).await?;
         if findings.missing.is_none() && findings.extra_count == 0 {
             return Ok(findings);
         }
-        let here = pair
-            .source
-            .bounds(partition, pair.rules.isolation_level)
-            .await?;
-        let there = pair
-            .target
-            .bounds(&remote, IsolationLevel::ReadCommitted)
-            .await?;
+        let here = pair.source_bounds(partition).await?;
+        let there = pair.copy_bounds(partition).await?;
         if starts == Anchor::new(here.start, there.start) {
             return Ok(findings);
         }
@@ -139,10 +131,7 @@ async fn check(
     position: Option<&Position>,
     policy: Policy,
 ) -> Result<(Findings, Anchor)> {
-    let here = pair
-        .source
-        .bounds(partition, pair.rules.isolation_level)
-        .await?;
+    let here = pair.source_bounds(partition).await?;
     let copied_end = position
         .map_or(0, Position::copied_end)
         .min(here.end)
@@ -155,15 +144,10 @@ async fn check(
         };
         return Ok((findings, Anchor::ORIGIN));
     }
-    let remote = pair.remote(partition);
-    let there = pair
-        .target
-        .bounds(&remote, IsolationLevel::ReadCommitted)
-        .await?;
+    let there = pair.copy_bounds(partition).await?;
     let logs = Logs {
         pair,
         partition,
-        remote,
         copies_end: position
             .and_then(|it| it.target_end)
             .map(|end| end.min(there.end)),
@@ -195,7 +179,6 @@ struct Policy {
 struct Logs<'a> {
     pair: &'a Pair,
     partition: &'a TopicPartition,
-    remote: TopicPartition,
     here: Range<Offset>,
     there: Range<Offset>,
     /// The source is copied up to this offset.
@@ -206,12 +189,11 @@ struct Logs<'a> {
 
 impl Logs<'_> {
     fn originals(&self, offsets: Range<Offset>) -> Records<Stretch> {
-        let isolation_level = self.pair.rules.isolation_level;
-        Stretch::new(&self.pair.source, self.partition, offsets, isolation_level).records()
+        Stretch::of_source(self.pair, self.partition, offsets).records()
     }
 
     fn copies(&self, offsets: Range<Offset>) -> Records<Stretch> {
-        Stretch::committed(&self.pair.target, &self.remote, offsets).records()
+        Stretch::of_copy(self.pair, self.partition, offsets).records()
     }
 
     /// Every record of the source has to be in the copy, in order, unless the target's retention has deleted it.
@@ -302,10 +284,7 @@ impl Logs<'_> {
             key.copy = digest;
         }
         // Asked again: the source may have dropped a record by now for one that came after the first look.
-        let here = self
-            .pair
-            .source
-            .bounds(self.partition, self.pair.rules.isolation_level);
+        let here = self.pair.source_bounds(self.partition);
         let mut originals = self.originals(here.await?);
         while let Some(original) = originals.next().await? {
             let (key, digest) = keys.of(&original.record)?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::args::CheckConfig;
 use crate::failure::Failure;
+use crate::output::say;
 use crate::settings;
 
 /// Reads the configuration and prints the warnings that a start would log.
@@ -27,9 +28,4 @@ pub(crate) fn run(args: &CheckConfig) -> Result<(), Failure> {
     }
     say(&format!("{}: fine", args.file.display()));
     Ok(())
-}
-
-#[expect(clippy::print_stdout, reason = "the command's result")]
-fn say(line: &str) {
-    println!("{line}");
 }

@@ -328,31 +328,29 @@ fn warn_of_closed_folders(log_dirs: &LogDirs) {
 /// Refuses the directories of Apache Kafka until they are adopted: without their metadata, all logs would be set aside.
 fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
     // A node starts without a disk that has failed.
-    let any_has = |name| {
+    let with = |name| {
         paths
             .iter()
-            .any(|path| has(path, name, deps).unwrap_or(false))
+            .find(|path| has(path, name, deps).unwrap_or(false))
+    };
+    let Some(path) = with(KAFKA_METADATA) else {
+        return Ok(());
     };
     // A broker of a former version may have run here for long, beside Kafka's folders. The released one has noted its boot,
     // and set Kafka's logs aside.
     let mut entries = paths
         .iter()
         .flat_map(|path| deps.disk.list(path).unwrap_or_default());
-    let mut has_run = || {
-        any_has(LAST_START) || (any_has("boot-id") && entries.any(|it| it.name.ends_with("-stray")))
-    };
-    if any_has(KAFKA_METADATA) && has_run() && !any_has(KEPT_ASIDE) {
+    let has_run = with(LAST_START).is_some()
+        || (with("boot-id").is_some() && entries.any(|it| it.name.ends_with("-stray")));
+    if has_run && with(KEPT_ASIDE).is_none() {
         return Ok(());
     }
-    let is_kafkas = |path: &&PathBuf| has(path, KAFKA_METADATA, deps).unwrap_or(false);
-    match paths.iter().find(is_kafkas) {
-        Some(path) => Err(Failure::Data(format!(
-            "log.dirs: {} has the data of Apache Kafka ({KAFKA_METADATA}); take them over with `raudal adopt --config \
-             server.properties`, first with --check, or name an empty directory",
-            path.display()
-        ))),
-        None => Ok(()),
-    }
+    Err(Failure::Data(format!(
+        "log.dirs: {} has the data of Apache Kafka ({KAFKA_METADATA}); take them over with `raudal adopt --config \
+         server.properties`, first with --check, or name an empty directory",
+        path.display()
+    )))
 }
 
 /// Whether the directory has a file or folder of that name.

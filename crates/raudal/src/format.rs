@@ -15,6 +15,7 @@ use crate::cluster_id;
 use crate::data::{directories, mark_new, refuse_slips};
 use crate::failure::Failure;
 use crate::initial_voters;
+use crate::output::say;
 use crate::settings;
 
 /// Formats every directory of the node, or none.
@@ -149,9 +150,4 @@ pub(crate) fn random_uuid() -> Uuid {
             return id;
         }
     }
-}
-
-#[expect(clippy::print_stdout, reason = "the command's result")]
-fn say(line: &str) {
-    println!("{line}");
 }

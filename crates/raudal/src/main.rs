@@ -24,6 +24,7 @@ mod machine;
 mod mirroring;
 mod node;
 mod otel;
+mod output;
 mod outside;
 mod quorum;
 mod settings;

@@ -41,16 +41,16 @@ pub(crate) fn open(path: &Path) -> std::io::Result<File> {
 /// A sentence that begins with the file's name.
 pub(crate) fn read(path: &Path, not_unicode: NotUnicode) -> Result<String, String> {
     let named = |reason: String| format!("{}: {reason}", path.display());
-    let file = open(path).map_err(|error| named(error.to_string()))?;
-    let mut bytes = Vec::new();
-    // Pipes have no known size, so the limit applies while reading.
-    file.take(FILE_BYTES_MAX + 1)
-        .read_to_end(&mut bytes)
-        .map_err(|error| named(error.to_string()))?;
-    if bytes.len() as u64 > FILE_BYTES_MAX {
-        return Err(named("more than 64 MiB, which is too much".to_owned()));
-    }
+    let bytes = read_within(path, FILE_BYTES_MAX).map_err(|error| named(error.to_string()))?;
+    let bytes = bytes.ok_or_else(|| named("more than 64 MiB, which is too much".to_owned()))?;
     decode(&bytes, not_unicode).map_err(named)
+}
+
+/// The bytes of a file; `None` if it has more. Pipes have no known size, so the limit applies while reading.
+pub(crate) fn read_within(path: &Path, bytes_max: u64) -> std::io::Result<Option<Vec<u8>>> {
+    let mut bytes = Vec::new();
+    open(path)?.take(bytes_max + 1).read_to_end(&mut bytes)?;
+    Ok((bytes.len() as u64 <= bytes_max).then_some(bytes))
 }
 
 /// Decodes bytes to text, with `\n` as line breaks.

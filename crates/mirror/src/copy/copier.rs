@@ -335,7 +335,8 @@ impl Copier {
                         deliveries.push(Delivery {
                             ticket,
                             parcel,
-                            target: running.started.target.clone(),
+                            topic: Arc::clone(&running.started.target.topic),
+                            partition: running.partition.partition,
                             is_read_back: running.reads_back(),
                         });
                     }

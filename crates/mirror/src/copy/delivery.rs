@@ -6,12 +6,12 @@
 
 use std::sync::Arc;
 
+use client::metadata::Topic;
 use client::producer::{Appender, SealedBatch};
 use futures_util::{StreamExt as _, stream};
-use types::{Offset, TopicPartition};
+use types::{Offset, PartitionIndex, TopicPartition};
 
 use super::pack::Parcel;
-use super::start::End;
 use crate::records::Batches as _;
 use crate::stretch::Stretch;
 use crate::{Error, Result, Side};
@@ -23,7 +23,8 @@ const READS_MAX: usize = 8;
 pub(super) struct Delivery {
     pub(super) ticket: u64,
     pub(super) parcel: Parcel,
-    pub(super) target: End,
+    pub(super) topic: Arc<Topic>,
+    pub(super) partition: PartitionIndex,
     pub(super) is_read_back: bool,
 }
 
@@ -34,8 +35,8 @@ pub(super) fn deliver(
     deliveries: Vec<Delivery>,
 ) -> impl Future<Output = Vec<(u64, i32, Result<Offset>)>> + Send + use<> {
     let batches = deliveries.iter().map(|delivery| SealedBatch {
-        topic: Arc::clone(&delivery.target.topic),
-        partition: delivery.target.partition.index,
+        topic: Arc::clone(&delivery.topic),
+        partition: delivery.partition,
         records: delivery.parcel.records(),
     });
     let (appended, side) = (appender.append(batches.collect()), side.clone());
@@ -63,8 +64,7 @@ pub(super) fn deliver(
 
 impl Delivery {
     async fn read_back(&self, side: &Side, at: Offset) -> Result<Offset> {
-        let End { topic, partition } = &self.target;
-        let partition = TopicPartition::new(Arc::clone(&topic.name), partition.index);
+        let partition = TopicPartition::new(Arc::clone(&self.topic.name), self.partition);
         let all = client::IsolationLevel::ReadUncommitted;
         let stored = Stretch::new(side, &partition, at..at + 1, all)
             .next_batch()

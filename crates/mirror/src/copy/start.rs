@@ -93,13 +93,12 @@ impl Start {
             .target
             .bounds(&remote, IsolationLevel::ReadUncommitted)
             .await?;
-        let isolation_level = pair.rules.isolation_level;
-        let here = pair.source.bounds(partition, isolation_level).await?;
+        let here = pair.source_bounds(partition).await?;
         let (known, leader_epoch) = self.known((&source, &target), &here, there.end).await?;
         let upstream = known.anchor.upstream.max(here.start)..here.end;
         let downstream = (known.anchor.downstream - 1).max(there.start)..there.end;
-        let originals = Stretch::new(&pair.source, partition, upstream, isolation_level);
-        let copies = Stretch::committed(&pair.target, &remote, downstream);
+        let originals = Stretch::of_source(pair, partition, upstream);
+        let copies = Stretch::of_copy(pair, partition, downstream);
         let family = Family::of(&pair.source.alias);
         let mut resumed = resume(family, known, originals, copies).await?;
         if self.doubts.is_sequence_lost {

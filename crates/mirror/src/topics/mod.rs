@@ -170,7 +170,7 @@ pub(crate) fn resource(topic: &str) -> Resource {
 }
 
 /// Creates topics, or only asks whether it could. Returns the errors by name.
-async fn create(
+pub(crate) async fn create(
     target: &Side,
     topics: &[NewTopic],
     validates_only: bool,

@@ -42,7 +42,7 @@ pub fn header_for_producer(
 ) -> BatchHeader {
     let mut header = BatchHeader {
         base_offset: 0,
-        partition_leader_epoch: LeaderEpoch(-1),
+        partition_leader_epoch: LeaderEpoch::NONE,
         producer_id: producer.id,
         producer_epoch: producer.epoch,
         base_sequence,

@@ -213,10 +213,7 @@ impl Surveyor<'_> {
             return;
         }
         let limit = setting(("retention.bytes", "log.retention.bytes"));
-        let growth: u64 = log
-            .old_segments()
-            .map(|(now, then)| then.saturating_sub(now))
-            .sum();
+        let growth = log.growth_bytes();
         let converted_bytes = log.size_bytes + growth;
         if growth > 0
             && limit
@@ -246,10 +243,10 @@ impl Surveyor<'_> {
                  killed, on this machine, adopt with: raudal adopt --killed"
             ));
         }
-        let old = || dir.logs.iter().flat_map(|(_, log)| log.old_segments());
-        let growth: u64 = old().map(|(now, then)| then.saturating_sub(now)).sum();
+        let old = dir.logs.iter().flat_map(|(_, log)| log.old_segments());
+        let growth: u64 = dir.logs.iter().map(|(_, log)| log.growth_bytes()).sum();
         // One segment at a time is there twice.
-        let needed = growth + old().map(|(now, _)| now).max().unwrap_or(0) + SPARE_BYTES;
+        let needed = growth + old.map(|(now, _)| now).max().unwrap_or(0) + SPARE_BYTES;
         // A conversion that was killed has left its copy, which the next one overwrites.
         let with_old = dir
             .logs

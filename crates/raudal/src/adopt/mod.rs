@@ -34,12 +34,12 @@ use crate::args::Adopt;
 use crate::data::{KAFKA_METADATA, KEPT_ASIDE, QUORUM_DIR, mark_joining, unmark};
 use crate::failure::Failure;
 use crate::format::{deps, random_uuid};
+use crate::output::say;
 use crate::settings;
 use findings::Findings;
 use identity::{Identities, ZOOKEEPER};
 use logs::Logs;
 use progress::Progress;
-use report::say;
 
 /// What the check has found out that the adoption needs.
 struct Plan {

@@ -21,11 +21,6 @@ struct Share {
     old_segment_count: usize,
 }
 
-#[expect(clippy::print_stdout, reason = "the command's result")]
-pub(super) fn say(text: &str) {
-    println!("{text}");
-}
-
 pub(super) fn text(
     config: &ServerConfig,
     kafka: &MetadataLog,

@@ -23,6 +23,7 @@ use types::{Clock as _, NodeId, SystemClock, TimestampMs};
 use crate::args::Backup;
 use crate::between_nodes::Diallers;
 use crate::failure::Failure;
+use crate::output::say;
 use crate::quorum::first_image;
 use crate::settings;
 use file::Contents;
@@ -174,9 +175,4 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
         ErrorKind::AlreadyExists => exists(path),
         _ => Failure::Other(format!("{}: cannot be written: {error}", path.display())),
     })
-}
-
-#[expect(clippy::print_stdout, reason = "the command's result")]
-fn say(line: &str) {
-    println!("{line}");
 }

@@ -21,12 +21,13 @@ use storage::{LogDeps, LogDirs, MetaProperties};
 use types::{Clock as _, DirectoryId, SystemClock};
 
 use super::file::{self, Contents};
-use super::{client, runtime, say, time};
+use super::{client, runtime, time};
 use crate::args::Format;
 use crate::between_nodes::Diallers;
 use crate::data::{directories, mark_joining, unmark};
 use crate::failure::Failure;
 use crate::format::{deps, random_uuid};
+use crate::output::say;
 use crate::settings;
 
 /// How long a quorum has to answer that is not lost at all.

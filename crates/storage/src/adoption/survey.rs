@@ -52,6 +52,14 @@ impl LogSurvey {
         let old = self.segments.iter().filter(|it| it.has_old);
         old.map(|it| (it.whole_bytes, it.upgraded_bytes))
     }
+
+    /// How much larger the conversion makes the log.
+    #[must_use]
+    pub fn growth_bytes(&self) -> u64 {
+        self.old_segments()
+            .map(|(now, then)| then.saturating_sub(now))
+            .sum()
+    }
 }
 
 /// Reads the log in that folder, and gives `act` each batch. Records below `recovery_point` were durable when Kafka ended.

@@ -1,6 +1,5 @@
 //! The file of a mirror, and the flows of it that a command is about.
 
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -80,13 +79,8 @@ impl System for Machine {
     }
 
     fn file(&self, path: &Path) -> Result<Vec<u8>, String> {
-        let mut bytes = Vec::new();
-        let read = text_file::open(path)
-            .and_then(|it| it.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
-        match read.map_err(|error| error.to_string())? as u64 > FILE_BYTES_MAX {
-            true => Err(format!("it has more than {FILE_BYTES_MAX} bytes")),
-            false => Ok(bytes),
-        }
+        let bytes = text_file::read_within(path, FILE_BYTES_MAX).map_err(|it| it.to_string())?;
+        bytes.ok_or_else(|| format!("it has more than {FILE_BYTES_MAX} bytes"))
     }
 
     fn real_path(&self, path: &Path) -> Option<PathBuf> {
