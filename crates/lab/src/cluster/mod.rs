@@ -31,4 +31,4 @@ pub use ready::missing;
 pub use role::Role;
 pub use saved::SavedCluster;
 pub use tail::tail;
-pub use target::{Kind, Target, beside_us, java_libs};
+pub use target::{Kind, REQUEST_THREADS, Target, beside_us, java_libs};

@@ -31,6 +31,9 @@ pub struct Target {
     program: PathBuf,
 }
 
+/// The variable for `raudal.request.threads`, with which tests run their servers on any number of threads.
+pub const REQUEST_THREADS: &str = "KAFKA_RAUDAL_REQUEST_THREADS";
+
 /// Small enough that three nodes fit into memory beside a compiler. `KAFKA_JAVA_OPTIONS` replaces them.
 const JAVA_OPTIONS: [&str; 4] = [
     "-Xmx400M",
@@ -69,7 +72,7 @@ impl Target {
         Ok(Self { kind, program })
     }
 
-    /// Raudal's released version, from which clusters are upgraded: the program `RAUDAL_FORMER`.
+    /// A released version of Raudal, from which clusters are upgraded: the program `RAUDAL_FORMER`.
     ///
     /// # Errors
     /// Describes what is missing.
@@ -95,6 +98,17 @@ impl Target {
         command
     }
 
+    /// The command that validates a node's configuration with these keys overridden. Only Raudal has it.
+    #[must_use]
+    pub fn check_config(&self, config: &Path, overrides: &[(String, String)]) -> Command {
+        let mut command = self.command("kafka.Kafka");
+        command.arg("check-config").arg(config);
+        for (key, value) in overrides {
+            command.arg(format!("--override={key}={value}"));
+        }
+        command
+    }
+
     /// The command that starts a node.
     #[must_use]
     pub fn start(&self, config: &Path) -> Command {
@@ -104,14 +118,14 @@ impl Target {
     }
 
     /// The command that runs Raudal or this class of Apache Kafka's, without environment variables that would
-    /// configure all nodes alike.
+    /// configure all nodes alike. [`REQUEST_THREADS`] is passed on, because it is meant for all of them.
     fn command(&self, class: &str) -> Command {
         let mut command = match self.kind {
             Kind::ApacheKafka => self.java(class),
             Kind::Raudal => Command::new(&self.program),
         };
         for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with("KAFKA_") {
+            if name.to_string_lossy().starts_with("KAFKA_") && name != REQUEST_THREADS {
                 command.env_remove(name);
             }
         }
