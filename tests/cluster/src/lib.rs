@@ -15,3 +15,4 @@ pub mod fault;
 pub mod load;
 pub mod run;
 pub mod scenario;
+mod threads;

@@ -19,6 +19,7 @@ use types::TopicPartition;
 use crate::admin::create_topic;
 use crate::load::group::{Group, GroupSpec, Protocol};
 use crate::load::transactions::{self, Transactions};
+use crate::threads;
 
 /// The time limit until records are acknowledged again after any fault. It is longer than Kafka's session timeout.
 pub(crate) const RESUMES_WITHIN: Duration = Duration::from_secs(40);
@@ -66,10 +67,12 @@ impl Run {
     /// Starts a cluster.
     ///
     /// # Errors
-    /// The cluster does not become ready.
+    /// The cluster does not become ready, or its servers do not have the requested number of threads.
     pub async fn start(target: &Target, layout: Layout) -> Result<Self> {
+        let cluster = Cluster::start(target, layout).await?;
+        threads::check(&cluster)?;
         Ok(Self {
-            cluster: Cluster::start(target, layout).await?,
+            cluster,
             recorder: Recorder::new(),
             loads: Vec::new(),
             groups: Vec::new(),
@@ -168,6 +171,12 @@ impl Run {
         self.transactions
             .as_mut()
             .context("the run has no transactions")
+    }
+
+    /// Whether the run has transactional producers.
+    #[must_use]
+    pub fn has_transactions(&self) -> bool {
+        self.transactions.is_some()
     }
 
     async fn create(&self, spec: &LoadSpec) -> Result<String> {

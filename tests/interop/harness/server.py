@@ -12,6 +12,7 @@ import time
 
 START_S = 60
 STOP_S = 20
+REQUEST_THREADS = "KAFKA_RAUDAL_REQUEST_THREADS"
 CLUSTER_ID = "aW50ZXJvcC1jbHVzdGVyLQ"
 # Below those that the kernel gives to whoever dials.
 PORTS = range(10_240, 28_000)
@@ -83,9 +84,9 @@ def running(options, root, work, kafka_libs, node_id=1, more="", listeners={}):
         log.close()
 
 
-def environment():
-    """KAFKA_* would be read as settings."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")}
+def environment() -> dict[str, str]:
+    """The server would read KAFKA_* as settings. Only its number of request threads is passed on."""
+    return {name: value for name, value in os.environ.items() if name == REQUEST_THREADS or not name.startswith("KAFKA_")}
 
 
 def raudal(options, root, properties):

@@ -7,6 +7,7 @@
 //! | `RUN_SECONDS` | 30 | duration of the faults in one run |
 //! | `SEED` | the time | seed of the first run; each later run has the next one |
 //! | `LOAD` | `transactions` for odd seeds, else `records` | what the clients do |
+//! | `KAFKA_RAUDAL_REQUEST_THREADS` | the server's default | the number of request threads of each server |
 //!
 //! Exit codes: 0 no finding, 1 findings, 2 an invalid setting, 11 an acknowledged record is lost.
 
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use cluster_tests::chaos::{Sum, Work, play};
-use lab::cluster::{Kind, Target};
+use lab::cluster::{Kind, REQUEST_THREADS, Target};
 use tokio::time::Instant;
 use types::{Clock as _, SystemClock};
 
@@ -66,7 +67,9 @@ async fn run(settings: &Settings) -> ExitCode {
             break;
         }
     }
-    say(&format!("\n{} chaos\n{sum}", settings.target.kind.name()));
+    let threads = text(REQUEST_THREADS).map(|count| format!(", {REQUEST_THREADS}={count}"));
+    let (software, threads) = (settings.target.kind.name(), threads.unwrap_or_default());
+    say(&format!("\n{software} chaos{threads}\n{sum}"));
     match (sum.is_lossy(), sum.is_clean()) {
         (true, _) => ExitCode::from(LOST),
         (_, false) => ExitCode::FAILURE,

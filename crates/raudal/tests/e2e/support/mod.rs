@@ -22,11 +22,13 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 /// Variables that configure the binary and have neither of the two prefixes.
 const OTHERS: [&str; 2] = ["CLUSTER_ID", "RUST_LOG"];
 
-/// The binary, run in that folder, without the variables that would configure it.
+/// The binary, run in that folder, without the variables that would configure it, except for its number of threads.
 pub(crate) fn raudal(dir: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raudal"));
     for (name, _) in std::env::vars() {
-        if name.starts_with("KAFKA_") || name.starts_with("RAUDAL_") || OTHERS.contains(&&*name) {
+        let is_setting =
+            name.starts_with("KAFKA_") || name.starts_with("RAUDAL_") || OTHERS.contains(&&*name);
+        if is_setting && name != lab::cluster::REQUEST_THREADS {
             command.env_remove(name);
         }
     }
