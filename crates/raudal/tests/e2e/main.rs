@@ -17,6 +17,7 @@ mod permissions;
 mod quorum;
 mod quotas;
 mod refuse;
+mod released;
 mod settings;
 mod start;
 mod stop;

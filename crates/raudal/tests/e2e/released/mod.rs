@@ -1,0 +1,161 @@
+//! This version opens the data directories that the released versions wrote, and serves everything in them.
+//!
+//! The script `record` beside this file makes the archives, and so defines what is expected here.
+
+use std::collections::BTreeSet;
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use client::admin::AclFilter;
+use client::{Address, Admin, Config, Consumer, ConsumerConfig, IsolationLevel, OffsetSpec};
+use tempfile::TempDir;
+use tokio::time::timeout;
+use types::{Offset, TopicPartition};
+
+use crate::support::{PATIENCE, Server};
+
+fn unpack(version: &str) -> TempDir {
+    let dir = TempDir::new().expect("a folder");
+    let archive = format!("tests/e2e/released/{version}.tar.gz");
+    let mut tar = Command::new("tar");
+    tar.args(["--no-same-owner", "-xzf"]);
+    tar.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(archive));
+    let status = tar.current_dir(dir.path()).status().expect("tar runs");
+    assert!(status.success());
+    dir
+}
+
+async fn start(dir: &TempDir) -> (Server, Admin) {
+    let server = Server::start(dir.path(), &["server.properties"]);
+    let config = Config::new(vec![Address::new("127.0.0.1", server.port())]);
+    let client = client::Client::connect(config).await.expect("connects");
+    (server, Admin::new(client))
+}
+
+async fn offset_of(admin: &Admin, partition: &TopicPartition, spec: OffsetSpec) -> Offset {
+    let request = [(partition.clone(), spec)];
+    let listed = admin.list_offsets(&request, IsolationLevel::ReadUncommitted);
+    let found = listed.await.expect("a response").remove(partition);
+    found.expect("the partition").expect("an offset").offset
+}
+
+/// All committed records of a partition, each as `offset key=value header=value`.
+async fn read(admin: &Admin, topic: &str, index: i32) -> Vec<String> {
+    let partition = TopicPartition::new(topic, index);
+    let start = offset_of(admin, &partition, OffsetSpec::Earliest).await;
+    let end = offset_of(admin, &partition, OffsetSpec::Latest).await;
+    let config = ConsumerConfig {
+        isolation_level: IsolationLevel::ReadCommitted,
+        ..ConsumerConfig::default()
+    };
+    let mut consumer = Consumer::new(admin.client().clone(), config);
+    consumer.assign(partition.clone(), start);
+    let text =
+        |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
+    let mut lines = Vec::new();
+    let reading = async {
+        while consumer.position(&partition) < Some(end) {
+            let polled = consumer.poll(Duration::from_millis(100)).await;
+            for record in polled.expect("records") {
+                let (key, value) = (text(record.key.as_deref()), text(record.value.as_deref()));
+                let mut words = vec![format!("{} {key}={value}", record.offset)];
+                for header in &record.headers {
+                    words.push(format!("{}={}", header.key, text(header.value.as_deref())));
+                }
+                lines.push(words.join(" "));
+            }
+        }
+    };
+    timeout(PATIENCE, reading)
+        .await
+        .expect("the end is reached");
+    lines
+}
+
+/// Checks what every archive has, and that it has no other topics than those and `more_topics`.
+async fn check_topics_and_group(admin: &Admin, more_topics: &[&str]) {
+    let cluster = admin.client().all_topics().await.expect("metadata");
+    let topics: BTreeSet<&str> = cluster.topics.keys().map(|name| &**name).collect();
+    let expected = [&["__consumer_offsets", "cities", "trimmed"], more_topics].concat();
+    assert_eq!(topics, BTreeSet::from_iter(expected));
+
+    let cities = (0..1000).map(|offset| format!("{offset} =city-{offset}"));
+    assert_eq!(read(admin, "cities", 0).await, Vec::from_iter(cities));
+    let towns = (0..100).map(|offset| format!("{offset} es=town-{offset} source=census"));
+    assert_eq!(read(admin, "cities", 1).await, Vec::from_iter(towns));
+    let trimmed = read(admin, "trimmed", 0).await;
+    assert_eq!(trimmed, ["7 =old-7", "8 =old-8", "9 =old-9"]);
+
+    let names = ["cities".to_owned()];
+    let configs = admin.topic_configs(&names, &["max.message.bytes"]).await;
+    let (_, entries) = configs.expect("a response").remove(0);
+    assert_eq!(
+        entries.expect("configs")[0].value.as_deref(),
+        Some("500000")
+    );
+
+    let groups = admin.committed_offsets(&[("readers", None)]).await;
+    let group = groups.expect("a response").remove("readers");
+    let offsets = group.expect("the group").expect("offsets");
+    let committed = offsets[&TopicPartition::new("cities", 0)].as_ref();
+    assert_eq!(committed.expect("an offset").offset, 42);
+}
+
+/// The response of the server's schema registry, with its HTTP head.
+fn get_from_registry(server: &Server, path: &str) -> String {
+    let url = server.started["schema_registry"].as_str().expect("a URL");
+    let (_scheme, address) = url.split_once("://").expect("a URL");
+    let mut socket = TcpStream::connect(address).expect("connects");
+    socket.set_read_timeout(Some(PATIENCE)).expect("a socket");
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+    socket.write_all(request.as_bytes()).expect("is sent");
+    let mut response = String::new();
+    socket.read_to_string(&mut response).expect("a response");
+    response
+}
+
+/// The first start converts the controller's store, and the second one opens the result.
+#[tokio::test]
+async fn the_data_of_version_0_1_0_is_served() {
+    let dir = unpack("0.1.0");
+    for _start in 0..2 {
+        let (server, admin) = start(&dir).await;
+        check_topics_and_group(&admin, &[]).await;
+        assert_eq!(server.stop(), 0);
+    }
+}
+
+#[tokio::test]
+async fn the_data_of_version_0_2_0_is_served() {
+    let dir = unpack("0.2.0");
+    let (server, admin) = start(&dir).await;
+    let more_topics = ["__transaction_state", "_schemas", "balances", "payments"];
+    check_topics_and_group(&admin, &more_topics).await;
+
+    let payments = read(&admin, "payments", 0).await;
+    assert_eq!(payments, ["0 =committed-1", "4 =committed-2"]);
+    let balances = read(&admin, "balances", 0).await;
+    assert_eq!(balances, ["2 a=2", "3 b=2", "4 c=1"]);
+
+    let users = admin.describe_users(None).await.expect("a response");
+    let names: Vec<&str> = users.iter().map(|(name, _)| name.as_str()).collect();
+    assert_eq!(names, ["alice"]);
+    let listing = admin.describe_acls(&AclFilter::default()).await;
+    let acls = listing.expect("a response").acls;
+    let acls = acls
+        .iter()
+        .map(|acl| (acl.principal.to_string(), acl.operation, &*acl.name));
+    let expected = (
+        "User:alice".to_owned(),
+        security::acl::Operation::Read,
+        "cities",
+    );
+    assert_eq!(Vec::from_iter(acls), [expected]);
+
+    let schema = get_from_registry(&server, "/subjects/colours-value/versions/1/schema");
+    assert!(schema.contains(r#""symbols":["GREEN"]"#), "{schema}");
+    assert_eq!(server.stop(), 0);
+}
