@@ -109,7 +109,8 @@ impl Conversation {
             for partition in self.peer.take_touched().into_values() {
                 sender.on_touched(led, partition);
             }
-            let ready = led.connection().take_ready(sender.expects_offsets());
+            let had_offsets_deadline = sender.expects_offsets();
+            let ready = led.connection().take_ready(had_offsets_deadline);
             sender.mark(&ready.data, &ready.idle, now);
             sender.look(led, now);
             if let Poll::Ready(read) = led.poll_read(cx) {
@@ -138,7 +139,10 @@ impl Conversation {
                 }
             }
             let deadline = sender.next_deadline(now).map(|at| self.began + at);
-            if timer.poll_by(cx, deadline).is_pending() {
+            // Partitions do not wake this task for new offsets while it has a deadline for them. If the last frame has
+            // met that deadline, another turn has to tell them so, or the follower's high watermark would stay behind.
+            let is_deadline_met = had_offsets_deadline && !sender.expects_offsets();
+            if timer.poll_by(cx, deadline).is_pending() && !is_deadline_met {
                 return Poll::Pending;
             }
         }
@@ -149,5 +153,58 @@ impl Conversation {
         for partition in self.sender.end(&mut self.led) {
             self.peer.touch(partition);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::Waker;
+
+    use replication::{Link, Urgency};
+    use rpc::replication::{Hello, Lane, Welcome, dial, listen};
+    use rpc::transport::{TransportConfig, in_process};
+    use tokio_util::sync::CancellationToken;
+    use types::NodeId;
+
+    use super::*;
+    use crate::tests::TestBroker;
+
+    #[tokio::test]
+    async fn a_task_that_sleeps_without_a_timer_is_woken_by_a_new_high_watermark() {
+        let (broker, follower) = (TestBroker::start().await, NodeId(2));
+        let state = Arc::clone(&broker.state);
+        let epoch = state.image().broker(follower).expect("registered").epoch;
+        let (connector, connections) = in_process();
+        let config = TransportConfig::bulk();
+        let (listener, mut streams, _others) = listen(&config, connections);
+        tokio::spawn(async move { listener.run(&CancellationToken::new()).await });
+        let hello = Hello {
+            cluster_id: "cluster".to_owned(),
+            leader: NodeId(1),
+            leader_broker_epoch: epoch,
+            follower,
+            follower_broker_epoch: epoch,
+            lane: Lane::Live,
+            token: None,
+        };
+        let accept = async { streams.recv().await.expect("a stream").accept(Welcome {}) };
+        let (dialled, _follower_end) = tokio::join!(dial(&connector, &config, hello), accept);
+        let (frames, mut acks) = dialled.expect("accepted");
+        frames.reserve().await.expect("the stream has room");
+
+        let peer = state.replication.peers.lane(follower, Lane::Live);
+        let connection = Connection::new(follower, epoch, Lane::Live, Arc::clone(&peer.wakeup));
+        let mut conversation = Conversation::new(state, peer, connection.clone());
+        // Offsets are overdue and the timer is spent, as when another thread has fired it during the previous turn.
+        conversation.sender.mark(&[], &[0], Duration::ZERO);
+        conversation.began -= Duration::from_secs(1);
+        let mut cx = Context::from_waker(Waker::noop());
+        let polled = conversation.poll(&mut cx, &frames, &mut acks, &mut LazyTimer::new());
+        assert!(polled.is_pending());
+        assert!(!conversation.sender.expects_offsets());
+
+        let mut wakes = <Connection as Link>::Wakes::default();
+        Link::mark(&connection, 0, Urgency::Idle, &mut wakes);
+        assert_eq!(wakes.len(), 1);
     }
 }
