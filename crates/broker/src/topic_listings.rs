@@ -109,12 +109,9 @@ impl Kept {
     }
 
     fn add(&mut self, topic: &TopicImage, form: Form, bytes: Bytes) {
-        if self
-            .topics
-            .get(&topic.id())
-            .is_some_and(|it| it.topic != *topic)
-        {
-            self.forget(topic.id());
+        // Another thread may have made the same entry meanwhile. `find` also drops the entries of an outdated topic.
+        if self.find(topic, &form).is_some() {
+            return;
         }
         if self.bytes + bytes.len() > BYTES_MAX {
             (self.topics, self.bytes) = (HashMap::new(), 0);
@@ -134,5 +131,31 @@ impl Kept {
             .into_iter()
             .flat_map(|it| it.entries);
         self.bytes -= entries.map(|(_, it)| it.len() + ENTRY_BYTES).sum::<usize>();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::testing;
+
+    #[test]
+    fn an_entry_that_two_threads_make_at_the_same_time_is_kept_once() {
+        let (listings, image) = (TopicListings::default(), testing::image());
+        let topic = image.topic("t").expect("exists");
+        let form = || Form {
+            listener: "PLAINTEXT".into(),
+            version: 12,
+            operations: 0,
+        };
+        let entry = Bytes::from_static(b"entry");
+        // The inner call stands for the second thread: it runs while the first one makes its entry without the lock.
+        let inner = || {
+            let make = || Ok::<_, ()>(entry.clone());
+            listings.of(&image).get(topic, form(), make)
+        };
+        let outer = listings.of(&image).get(topic, form(), inner);
+        assert_eq!(outer, Ok(entry.clone()));
+        assert_eq!(listings.0.lock().bytes, entry.len() + ENTRY_BYTES);
     }
 }
