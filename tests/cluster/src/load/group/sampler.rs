@@ -7,11 +7,14 @@ use client::{Address, Admin};
 use lab::clients::admin;
 use lab::history::{Phase, Recorder, Tp, What};
 use lab::load::LoadSpec;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use types::TopicPartition;
 
 const EVERY: Duration = Duration::from_millis(200);
+/// A response enters the history this much later. A member's commits enter it when its output is read, and on a busy
+/// machine a response could otherwise precede the commits that led to it, which would then seem to go backwards.
+const MEMBER_OUTPUT_DELAY: Duration = Duration::from_millis(50);
 /// Short, because no broker answers while a coordinator is being replaced.
 const PATIENCE: Duration = Duration::from_secs(3);
 
@@ -71,6 +74,7 @@ impl Sampler {
         let keys: Vec<TopicPartition> =
             partitions.iter().map(|i| self.load.partition(*i)).collect();
         let found = self.committed(&keys).await;
+        sleep(MEMBER_OUTPUT_DELAY).await;
         let mut all = BTreeMap::new();
         for (index, key) in partitions.iter().zip(&keys) {
             match &found {
