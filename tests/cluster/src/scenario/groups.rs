@@ -35,7 +35,8 @@ pub(super) async fn begin<'a>(
         .with("group.consumer.min.session.timeout.ms", &session)
         .with("group.consumer.heartbeat.interval.ms", "1000")
         .with("group.consumer.min.heartbeat.interval.ms", "1000")
-        .with("offsets.topic.num.partitions", "6");
+        .with("offsets.topic.num.partitions", "6")
+        .with("transaction.state.log.num.partitions", "6");
     let run = run.insert(Run::start(target, layout).await?);
     let load = LoadSpec {
         producer_count: 1,

@@ -47,7 +47,7 @@ pub struct Scenario {
     pub needs_java: bool,
     /// Whether it runs librdkafka, as installed by the interop suite.
     pub needs_librdkafka: bool,
-    /// Whether it starts with Raudal's released version.
+    /// Whether it starts with a released version of Raudal.
     pub needs_former: bool,
     /// Whether it must have findings, because it tests the checks and not the cluster.
     pub is_sabotage: bool,

@@ -1,5 +1,6 @@
-//! Scenario: a running cluster is upgraded node by node, as `docs/upgrade.md` promises.
+//! Scenario: a running cluster is upgraded node by node, rolled back and upgraded again, as `docs/upgrade.md` promises.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -20,13 +21,24 @@ use crate::admin::{
 use crate::load::group::{Program, Protocol};
 use crate::run::{RESUMES_WITHIN, Run};
 
-/// The feature that switches on what a version brings.
-const LEVEL: &str = "raudal.version";
+/// The feature that enables what a version adds.
+const RAUDAL_VERSION: &str = "raudal.version";
+/// The features that `kcli cluster upgrade` raises to their highest level.
+const RAISED_FEATURES: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
+/// The level of version 0.2.0, the first one to which a rollback is promised.
+const ROLLBACK_SINCE: i16 = 8;
+/// The level that has transactions.
+const TRANSACTIONS_SINCE: i16 = 7;
 const WITHIN: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
+/// The finalized level of each feature.
+type FeatureLevels = BTreeMap<String, i16>;
+
 /// While versions are mixed, each version is the active controller once. To get there, the only node with a different
 /// version than the others is killed, so that it is not the active controller.
+///
+/// What the former version can do is read from its `raudal.version`, so the scenario fits every released version.
 pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     run: &mut Option<Run>,
     target: &Target,
@@ -35,28 +47,61 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     let protocols = [Protocol::Cooperative, Protocol::Consumer];
     let run = begin(run, &former, [Program::Own; 2], &protocols).await?;
     let admin = run.admin().await?;
-    for (offset, group) in (1..).zip(groups_at_rest()) {
-        commit(&admin, &group, offset).await?;
+    let levels = admin.api_versions(None).await?.finalized_features;
+    let former_level = *levels.get(RAUDAL_VERSION).context(RAUDAL_VERSION)?;
+    commit_idle_groups(run, 0).await?;
+    add_light_load(run, "steady").await?;
+    if former_level >= TRANSACTIONS_SINCE {
+        run.add_transactions(Protocol::Consumer).await?;
     }
-    run.add_load(LoadSpec::new("steady", 3)).await?;
+    // With frequent snapshots, each version has to load metadata snapshots that the other one wrote.
+    run.cluster
+        .reconfigure("metadata.log.max.record.bytes.between.snapshots", "2048")?;
 
-    upgrade(run, 1, target).await?;
+    install(run, 1, target).await?;
     kill_mixed_version_node(run, 1).await?;
     administrate(run, "decided-by-the-former").await?;
 
-    upgrade(run, 2, target).await?;
+    install(run, 2, target).await?;
     kill_mixed_version_node(run, 3).await?;
     administrate(run, "decided-by-the-new").await?;
 
-    upgrade(run, 3, target).await?;
-    let refusal = transactional_producer(run).await.err();
-    ensure!(
-        refusal.as_ref().and_then(client::Error::code)
-            == Some(ErrorCode::TransactionalIdAuthorizationFailed),
-        "below the level that has transactions, a transactional producer got {refusal:?}"
-    );
-    switch(run).await?;
+    install(run, 3, target).await?;
+    check_idle_groups(run, 0).await?;
+    commit_idle_groups(run, 100).await?;
+    if former_level >= ROLLBACK_SINCE {
+        roll_back(run, &former).await?;
+        check_idle_groups(run, 100).await?;
+        for id in run.cluster.brokers() {
+            install(run, id, target).await?;
+        }
+    }
+    if former_level < TRANSACTIONS_SINCE {
+        let refusal = transactional_producer(run).await.err();
+        ensure!(
+            refusal.as_ref().and_then(client::Error::code)
+                == Some(ErrorCode::TransactionalIdAuthorizationFailed),
+            "below the level that has transactions, a transactional producer got {refusal:?}"
+        );
+    }
+    if raise_levels(run, &levels).await? {
+        restart_on_new_levels(run).await?;
+    } else {
+        check_idle_groups(run, 100).await?;
+    }
     transact(run).await
+}
+
+/// Returns all nodes to the former version. One of them is killed instead of stopped, because a crash is a common
+/// reason for a rollback, and the former version then has to recover the new one's logs.
+async fn roll_back(run: &mut Run, former: &Target) -> Result<()> {
+    run.cluster.install(3, former)?;
+    kill_and_restart(run, 3).await?;
+    until_well(run).await?;
+    for id in [2, 1] {
+        install(run, id, former).await?;
+    }
+    add_light_load(run, "created-after-the-rollback").await
 }
 
 async fn transactional_producer(run: &Run) -> client::Result<TransactionalProducer> {
@@ -71,7 +116,7 @@ async fn transactional_producer(run: &Run) -> client::Result<TransactionalProduc
     TransactionalProducer::init(client, ProducerConfig::default(), id).await
 }
 
-/// Commits the cluster's first transaction. Its record and its marker become stable.
+/// Commits a transaction in a new topic. Its record and its marker become stable.
 async fn transact(run: &Run) -> Result<()> {
     let (admin, topic) = (run.admin().await?, "transacted");
     create_topic(&admin, topic, 1).await?;
@@ -88,32 +133,23 @@ async fn transact(run: &Run) -> Result<()> {
     Ok(())
 }
 
-/// Their ids are spread over all partitions of `__consumer_offsets`, and half of them move to another one.
-fn groups_at_rest() -> Vec<String> {
-    (0..24).map(|n| format!("{n}-at-rest")).collect()
+/// Groups without members, each with its own offset from `base` on. Their ids are spread over all partitions of
+/// `__consumer_offsets`, and half of them move to another one in an upgrade from 0.1.0.
+fn idle_groups(base: i64) -> impl Iterator<Item = (String, i64)> {
+    (0..24).map(move |number| (format!("{number}-at-rest"), base + number + 1))
 }
 
-/// The cluster begins to work as the new version does. While groups move, two brokers die one after the other.
-async fn switch(run: &mut Run) -> Result<()> {
+async fn commit_idle_groups(run: &Run, base: i64) -> Result<()> {
     let admin = run.admin().await?;
-    let supported = admin.api_versions(None).await?.supported_features;
-    let (_, newest) = supported.get(LEVEL).context("no level of our own")?;
-    finalize(&admin, LEVEL, *newest).await?;
-    for id in [2, 3] {
-        kill_and_restart(run, id).await?;
+    for (group, offset) in idle_groups(base) {
+        commit(&admin, &group, offset).await?;
     }
-    until_well(run).await?;
-    for (offset, group) in (1..).zip(groups_at_rest()) {
-        let found = committed(&admin, &group).await?;
-        ensure!(
-            found == Some(offset),
-            "group {group} was at {offset} and is at {found:?}"
-        );
-        commit(&admin, &group, offset + 100).await?;
-    }
-    kill_and_restart(run, 1).await?;
-    until_well(run).await?;
-    for (offset, group) in (101..).zip(groups_at_rest()) {
+    Ok(())
+}
+
+async fn check_idle_groups(run: &Run, base: i64) -> Result<()> {
+    let admin = run.admin().await?;
+    for (group, offset) in idle_groups(base) {
         let found = committed(&admin, &group).await?;
         ensure!(
             found == Some(offset),
@@ -123,12 +159,45 @@ async fn switch(run: &mut Run) -> Result<()> {
     Ok(())
 }
 
-/// Upgrades one node, as an operator does it: the next one follows when the cluster has recovered.
-async fn upgrade(run: &mut Run, id: i32, target: &Target) -> Result<()> {
+/// Does what `kcli cluster upgrade` does. Returns whether the new version has a higher level of any feature.
+async fn raise_levels(run: &Run, former_levels: &FeatureLevels) -> Result<bool> {
+    let admin = run.admin().await?;
+    let versions = admin.api_versions(None).await?;
+    let levels = versions.finalized_features;
+    ensure!(
+        levels == *former_levels,
+        "the feature levels changed from {former_levels:?} to {levels:?} without a request"
+    );
+    let mut is_raised = false;
+    for feature in RAISED_FEATURES {
+        let (_, highest) = versions.supported_features.get(feature).context(feature)?;
+        if levels.get(feature) < Some(highest) {
+            finalize(&admin, feature, *highest).await?;
+            is_raised = true;
+        }
+    }
+    Ok(is_raised)
+}
+
+/// Kills two brokers while the new levels take effect, which may move groups, and the third one afterwards.
+async fn restart_on_new_levels(run: &mut Run) -> Result<()> {
+    for id in [2, 3] {
+        kill_and_restart(run, id).await?;
+    }
+    until_well(run).await?;
+    check_idle_groups(run, 100).await?;
+    commit_idle_groups(run, 200).await?;
+    kill_and_restart(run, 1).await?;
+    until_well(run).await?;
+    check_idle_groups(run, 200).await
+}
+
+/// Restarts one node with another version, as an operator does it, and waits until the cluster has recovered.
+async fn install(run: &mut Run, id: i32, version: &Target) -> Result<()> {
     run.breaks("upgrade");
     run.cluster.stop(id).await?;
     run.until_acked(RESUMES_WITHIN).await?;
-    run.cluster.install(id, target)?;
+    run.cluster.install(id, version)?;
     run.cluster.start_node(id)?;
     run.heals("upgrade");
     until_well(run).await
@@ -139,6 +208,9 @@ async fn until_well(run: &mut Run) -> Result<()> {
     let places = ["__consumer_offsets"];
     run.cluster.wait_for(&places, WITHIN).await?;
     run.until_acked(RESUMES_WITHIN).await?;
+    if run.has_transactions() {
+        run.transactions()?.until_committed(RESUMES_WITHIN).await?;
+    }
     until_committed(run).await
 }
 
@@ -153,15 +225,20 @@ async fn kill_mixed_version_node(run: &mut Run, id: i32) -> Result<()> {
     }
 }
 
-/// Creates a topic and starts load on it. Each broker loses a replica, gets it back and leads it.
-async fn administrate(run: &mut Run, new_topic: &str) -> Result<()> {
+/// The scenario is long and has many loads, so a higher rate would make it the most expensive of all tests.
+async fn add_light_load(run: &mut Run, new_topic: &str) -> Result<()> {
     let light = LoadSpec {
         producer_count: 1,
         reader_count: 1,
-        rate: 100,
+        rate: 30,
         ..LoadSpec::new(new_topic, 3)
     };
-    run.add_load(light).await?;
+    run.add_load(light).await
+}
+
+/// Creates a topic and starts load on it. Each broker loses a replica, gets it back and leads it.
+async fn administrate(run: &mut Run, new_topic: &str) -> Result<()> {
+    add_light_load(run, new_topic).await?;
     let admin = run.admin().await?;
     for id in run.cluster.brokers() {
         let index = id - 1;
