@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tonic::service::Routes;
-use types::{Clock, DirectoryId};
+use types::{Clock, DirectoryId, NodeId};
 
 use crate::Error;
 use crate::active::{ActiveConfig, ActiveTask, EngineConfig, Mailbox};
@@ -26,8 +26,8 @@ use crate::exposure::warn_of_public_addresses;
 use crate::founders::{InitialVoter, called, founders, own_address};
 use crate::measured::Measured;
 use crate::quorum::{
-    FileStore, Identity, Joining, MissingStore, Quorum, QuorumConfig, SnapshotPolicy, Timing,
-    Voter, VoterNode,
+    FileStore, ForeignController, Identity, Joining, MissingStore, Quorum, QuorumConfig,
+    SnapshotPolicy, Timing, Voter, VoterNode,
 };
 use crate::service::ControlService;
 use crate::signs::Signs;
@@ -231,6 +231,17 @@ impl Controller {
         Ok(found.map(|identity| identity.directory_id))
     }
 
+    /// The voters that the store had when this controller started; empty if the store was new.
+    #[must_use]
+    pub fn stored_voters(&self) -> &[NodeId] {
+        self.quorum.stored_voters()
+    }
+
+    /// Asks each configured controller once, and returns one that belongs to another cluster.
+    pub async fn find_foreign_controller(&self) -> Option<ForeignController> {
+        self.quorum.find_foreign_controller().await
+    }
+
     /// The newest committed image.
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
@@ -347,6 +358,7 @@ fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
         voters: voters(options),
         names_voters: matches!(config.quorum, Voters::Voters(_))
             && options.initial_voters.is_none(),
+        may_create_cluster: config.metadata_log.auto_create_cluster_enable,
         observed: observed(options),
         identity,
         dir: store_dir(config),

@@ -52,6 +52,13 @@ pub enum Error {
         /// The error.
         source: std::io::Error,
     },
+    /// The only voter has an empty store in this folder, and must not create a cluster.
+    #[error(
+        "{} holds no metadata log, and raudal.auto.create.cluster.enable=false forbids creating a new cluster. Mount \
+         the disk that has the log, or restore a backup with `raudal format --restore`; for a new, empty cluster, \
+         start once with the key set to true", .0.display()
+    )]
+    CreationDisabled(PathBuf),
     /// The quorum knows this controller with another directory id.
     #[error("{0}")]
     ReplacedDisk(String),
@@ -74,6 +81,7 @@ impl Error {
             Self::LostStore { .. }
             | Self::ForeignStore { .. }
             | Self::LockedStore { .. }
+            | Self::CreationDisabled(_)
             | Self::Disk { .. } => Self::EXIT_CODE_STORE,
             Self::ReplacedDisk(_) => Self::EXIT_CODE_REPLACED_DISK,
             Self::Quorum(_) => 1,
@@ -83,6 +91,7 @@ impl Error {
     pub(crate) fn from_quorum(error: QuorumError, dir: PathBuf) -> Self {
         match error {
             QuorumError::Open(error) => Self::from_open(error, dir),
+            QuorumError::CreationDisabled => Self::CreationDisabled(dir),
             QuorumError::Raft(reason) => Self::Quorum(reason),
         }
     }

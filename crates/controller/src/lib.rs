@@ -38,7 +38,7 @@ pub use controller::{BoundListener, Controller, ControllerOptions};
 pub use decide::FirstUser;
 pub use error::Error;
 pub use founders::{InitialVoter, called, founders, spoken};
-pub use quorum::MissingStore;
 #[cfg(feature = "simulation")]
 pub use quorum::simulation;
+pub use quorum::{ForeignController, MissingStore};
 pub use signs::Signs;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use config::server::quorum_lines;
+
 use crate::args::CheckConfig;
 use crate::failure::Failure;
 use crate::output::say;
@@ -26,6 +28,22 @@ pub(crate) fn run(args: &CheckConfig) -> Result<(), Failure> {
     for (why, names) in by_reason {
         say(&format!("note: {}: {why}", names.join(", ")));
     }
-    say(&format!("{}: fine", args.file.display()));
+    let file = args.file.display();
+    let Some(key) = config.sign_of_several_brokers else {
+        say(&format!("{file}: fine"));
+        return Ok(());
+    };
+    let verdict = format!(
+        "{file}: describes one of several brokers, but no quorum. For a cluster, write these lines on three of its \
+         nodes before their first start, each with its own node.id:{}",
+        quorum_lines(&config.properties)
+    );
+    // The other signs do no harm on a node that is meant to be alone.
+    if key == "default.replication.factor" {
+        return Err(Failure::Config(format!(
+            "{verdict}\nFor a single node, remove {key}: topics that use it cannot be created there"
+        )));
+    }
+    say(&verdict);
     Ok(())
 }

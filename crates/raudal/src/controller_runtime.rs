@@ -5,6 +5,7 @@
 
 use std::future::Future;
 
+use config::server::ServerConfig;
 use tokio::runtime::{Builder, Handle, Runtime};
 
 use crate::failure::Failure;
@@ -15,9 +16,9 @@ use crate::machine;
 pub(crate) struct ControllerRuntime(Option<Runtime>);
 
 impl ControllerRuntime {
-    pub(crate) fn start() -> Result<Self, Failure> {
+    pub(crate) fn start(config: &ServerConfig) -> Result<Self, Failure> {
         let started = Builder::new_multi_thread()
-            .worker_threads(threads())
+            .worker_threads(threads(config))
             .thread_name("raudal-quorum")
             .enable_all()
             .build();
@@ -47,11 +48,11 @@ impl ControllerRuntime {
     }
 }
 
-/// Two threads: one for long work, such as a decision on many partitions, and one for heartbeats. On a machine with
-/// few processors one thread does both, because two would mostly wake each other: a decision takes some milliseconds
+/// Two threads: one for long work, such as a decision on many partitions, and one for heartbeats. On a node with a
+/// single request thread one thread does both, because two would mostly wake each other: a decision takes some milliseconds
 /// per thousand partitions, and voters miss heartbeats for more than half a second before they act.
-fn threads() -> usize {
-    if machine::has_few_processors() { 1 } else { 2 }
+fn threads(config: &ServerConfig) -> usize {
+    machine::request_threads(config).min(2)
 }
 
 impl Drop for ControllerRuntime {

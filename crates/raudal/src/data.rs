@@ -471,6 +471,11 @@ fn own_cluster_id(
         return Ok(Some(identity.cluster_id.clone()));
     }
     if config.is_sole_voter() {
+        // The controller would refuse too, but only after the directories have got a new cluster id.
+        if !config.metadata_log.auto_create_cluster_enable {
+            let error = controller::Error::CreationDisabled(config.metadata_log_dir.clone());
+            return Err(Failure::Data(error.to_string()));
+        }
         let given = cluster_id::of_environment()?;
         return Ok(Some(given.unwrap_or_else(|| random_uuid().to_string())));
     }

@@ -2,6 +2,7 @@
 
 use std::num::NonZero;
 
+use config::server::ServerConfig;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime::Builder;
 use tracing::warn;
@@ -37,26 +38,30 @@ pub(crate) fn raise_open_files() {
 /// With up to this many processors, one thread serves requests faster than one thread per processor.
 const FEW_PROCESSORS: usize = 2;
 
-/// The runtime that serves connections and requests.
+/// The number of threads that serve connections and requests: `raudal.request.threads`, or one for each processor that
+/// this process may use.
 ///
-/// It has one thread per processor that this process may use. With two processors or fewer, the main thread does it
-/// alone: clients, other processes and this node's threads for its controller and disks need the processors, too, and
-/// a second thread would be woken for every other request only to find it done.
-pub(crate) fn runtime() -> Builder {
-    if has_few_processors() {
-        return Builder::new_current_thread();
+/// With two processors or fewer the default is a single thread. Clients, other processes and this node's threads for
+/// its controller and disks need the processors, too, and a second thread would be woken for every other request only
+/// to find it done.
+pub(crate) fn request_threads(config: &ServerConfig) -> usize {
+    if let Ok(configured @ 1..) = usize::try_from(config.sockets.request_threads) {
+        return configured;
     }
-    let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(processor_count());
-    builder
+    match std::thread::available_parallelism().map_or(1, NonZero::get) {
+        ..=FEW_PROCESSORS => 1,
+        processors => processors,
+    }
 }
 
-/// Whether several threads for the same work would mostly wake each other.
-pub(crate) fn has_few_processors() -> bool {
-    processor_count() <= FEW_PROCESSORS
-}
-
-/// The number of processors that this process may use.
-fn processor_count() -> usize {
-    std::thread::available_parallelism().map_or(1, NonZero::get)
+/// The runtime that serves connections and requests. If it has a single thread, that is the main thread.
+pub(crate) fn runtime(config: &ServerConfig) -> Builder {
+    match request_threads(config) {
+        1 => Builder::new_current_thread(),
+        threads => {
+            let mut builder = Builder::new_multi_thread();
+            builder.worker_threads(threads);
+            builder
+        }
+    }
 }

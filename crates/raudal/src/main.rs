@@ -30,6 +30,7 @@ mod quorum;
 mod settings;
 mod signals;
 mod supervisor;
+mod voter_check;
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -74,7 +75,7 @@ fn run(cli: &Cli, clock: types::SystemClock) -> Result<(), Failure> {
     let no_threads = |error| Failure::Other(format!("cannot start threads: {error}"));
     logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
     machine::raise_open_files();
-    let runtime = machine::runtime()
+    let runtime = machine::runtime(&config)
         .thread_name("raudal")
         .enable_all()
         .build()

@@ -24,6 +24,7 @@ use crate::data::{Directories, UnopenedDirectories};
 use crate::failure::{Failure, listen_remedy};
 use crate::http::Http;
 use crate::logging;
+use crate::machine;
 use crate::mirroring::{self, Mirroring};
 use crate::otel;
 use crate::quorum::Quorum;
@@ -173,7 +174,7 @@ impl Node {
         let diallers = Diallers::new(&config).await?;
         let to_controllers = &diallers.to_controllers;
         let unopened = UnopenedDirectories::inspect(&config, Arc::clone(&clock)).await?;
-        let (quorum, directories) = match unopened.cluster_id().map(str::to_owned) {
+        let (mut quorum, directories) = match unopened.cluster_id().map(str::to_owned) {
             Some(cluster_id) => {
                 let directories = unopened.open(cluster_id).await?;
                 let voter = directories.voter()?;
@@ -192,6 +193,7 @@ impl Node {
             }
         };
         directories.has_quorum_store()?;
+        quorum.check_voters(&config).await?;
         // A service has time, and says that it serves when it does.
         if supervisor.is_there() {
             quorum.wait_for_majority(supervisor).await?;
@@ -352,6 +354,7 @@ impl Node {
             schema_registry = Some(schema_registry).filter(|it| !it.is_empty()),
             rest_proxy = Some(rest_proxy).filter(|it| !it.is_empty()),
             log_dirs = join(dirs),
+            request_threads = machine::request_threads(config),
             took_ms = milliseconds(took),
             "started"
         );

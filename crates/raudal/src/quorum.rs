@@ -25,6 +25,7 @@ use crate::first_users;
 use crate::joining;
 use crate::listening;
 use crate::supervisor::{Part, Supervisor};
+use crate::voter_check;
 
 /// When a node logs that it waits for its quorum, and how often after that.
 const WAIT_NOTICE: Duration = Duration::from_secs(10);
@@ -45,8 +46,8 @@ pub(crate) struct Quorum {
     named: String,
     /// The controller's threads, unless it is the only voter. Dropped after the controller.
     runtime: Option<ControllerRuntime>,
-    /// Waits for the cluster to be founded.
-    _waiting: JoinSet<()>,
+    /// Work that waits for the quorum, and ends when the node does.
+    waiting: JoinSet<()>,
 }
 
 impl Quorum {
@@ -65,12 +66,12 @@ impl Quorum {
                 addresses: Vec::new(),
                 named: named(&config.quorum),
                 runtime: None,
-                _waiting: JoinSet::new(),
+                waiting: JoinSet::new(),
             });
         }
         let runtime = match config.is_sole_voter() {
             true => None,
-            false => Some(ControllerRuntime::start()?),
+            false => Some(ControllerRuntime::start(config)?),
         };
         let (connector, incoming) = in_process();
         let missing_store = match voter.may_lack_store {
@@ -116,8 +117,23 @@ impl Quorum {
             addresses,
             named: named(&config.quorum),
             runtime,
-            _waiting: waiting,
+            waiting,
         })
+    }
+
+    /// Compares the configured voters with the stored ones: with those in this node's own store if it has any, else in
+    /// the background with those that the active controller reports.
+    ///
+    /// # Errors
+    /// The configured voters belong to different clusters.
+    pub(crate) async fn check_voters(&mut self, config: &Arc<ServerConfig>) -> Result<(), Failure> {
+        let controller = self.controller.as_ref();
+        if let Some(controller) = controller.filter(|own| !own.stored_voters().is_empty()) {
+            return voter_check::check_own_store(config, controller).await;
+        }
+        let check = voter_check::check_active_controller(Arc::clone(config), self.client());
+        self.waiting.spawn(check);
+        Ok(())
     }
 
     /// The cluster's id, read from the metadata log. Waits until a majority of the controllers is up.

@@ -3,7 +3,8 @@
 //!
 //! A name that ends with a dot stands for every key that begins with it.
 
-const THREADS: &str = "No effect: there is a thread for each processor, which does all of it.";
+const THREADS: &str =
+    "No effect: one pool of threads does all this work, and raudal.request.threads sets its size.";
 const PURGATORY: &str = "No effect: requests that wait are taken off when they are done.";
 const PUSHED: &str = "No effect: leaders push records to their followers, which do not fetch.";
 const METRICS: &str = "No effect: metrics are read from /metrics, and there are no reporters.";

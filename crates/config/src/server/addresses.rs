@@ -13,7 +13,8 @@ pub struct Endpoint {
 
 impl Endpoint {
     /// Parses `host:port`, `[::1]:port` or `:port` (an empty host).
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
         let (host, port) = text.rsplit_once(':')?;
         let port = port.parse().ok()?;
         let bare = match host.strip_prefix('[') {

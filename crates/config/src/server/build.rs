@@ -9,6 +9,7 @@ use types::NodeId;
 use super::http::Http;
 use super::listen::{self, CONTROLLER_NAMES};
 use super::listeners::{Listener, Listeners, SecurityProtocol};
+use super::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
 use super::problem::{Problem, Problems, Warning};
 use super::quorum::{BOOTSTRAP, Quorum, VOTERS};
 use super::read::Reader;
@@ -40,6 +41,7 @@ pub(super) fn build(
     if !findings.problems.is_empty() {
         return Err(Problems(findings.problems));
     }
+    let several_brokers = sign_of_several_brokers(|key| properties.get(key));
     let worked_out = choose_defaults(&mut properties, surroundings);
     let reader = Reader::new(&properties);
     let roles = Roles::read(&reader)?;
@@ -86,6 +88,8 @@ pub(super) fn build(
     warn_about_listeners(&listeners, access.is_some(), &mut warnings);
     warn_about_advertised(&listeners, &mut warnings);
     warn_about_voters(&quorum, &mut warnings);
+    let several_brokers = several_brokers.filter(|_| quorum == Quorum::Embedded);
+    warnings.extend(several_brokers.map(missing_quorum_warning));
     warn_about_dirs(&log_dirs, &mut warnings);
     Ok(ServerConfig {
         roles,
@@ -94,6 +98,7 @@ pub(super) fn build(
         listeners,
         http,
         quorum,
+        sign_of_several_brokers: several_brokers.map(|(key, _)| key),
         log_dirs,
         metadata_log_dir,
         topics: Topics::read(&properties),
@@ -148,9 +153,7 @@ fn choose_defaults(properties: &mut Properties, surroundings: &Surroundings) -> 
             properties.set("log.dirs", "./data");
         }
     }
-    let says_nothing_of_quorum = ![ROLES, VOTERS, BOOTSTRAP, CONTROLLER_NAMES]
-        .iter()
-        .any(|name| is_set(properties, name));
+    let says_nothing_of_quorum = !KRAFT_KEYS.iter().any(|name| is_set(properties, name));
     if says_nothing_of_quorum {
         properties.set(ROLES, "broker,controller");
         if !is_set(properties, NODE_ID) && !is_set(properties, BROKER_ID) {
@@ -409,6 +412,14 @@ fn warn_about_voters(quorum: &Quorum, warnings: &mut Vec<Warning>) {
             format!("{survived}; add one, for which a small machine without a broker will do");
         warnings.push(Warning::new(key, message));
     }
+}
+
+fn missing_quorum_warning((key, value): (&str, i64)) -> Warning {
+    let message = format!(
+        "{value} suggests one of several brokers, but {VOTERS} is not set, so this node is a cluster of its own; \
+         `raudal check-config` prints the lines to add"
+    );
+    Warning::new(key, message)
 }
 
 fn warn_about_dirs(dirs: &[PathBuf], warnings: &mut Vec<Warning>) {

@@ -1,6 +1,7 @@
 //! Checks every key on its own: whether it exists, and whether its value is valid.
 
 use super::likely_mistake::likely_mistake;
+use super::missing_quorum::{KRAFT_KEYS, quorum_lines};
 use super::problem::{Problem, Warning};
 use super::{contradictions, implausible};
 use crate::docs::{has_effect, why_idle_in_file};
@@ -72,7 +73,7 @@ pub(super) struct Findings {
 pub(super) fn check(properties: &Properties) -> Findings {
     let mut findings = Findings::default();
     for (name, text) in properties.iter() {
-        findings.check(name, text, properties.variable(name));
+        findings.check(name, text, properties);
     }
     for (name, line) in properties.cut_short() {
         let message = format!(
@@ -94,15 +95,18 @@ pub(super) fn check(properties: &Properties) -> Findings {
 }
 
 impl Findings {
-    /// `variable` is the environment variable from which the key was set, if it was.
-    fn check(&mut self, name: &str, text: &str, variable: Option<&str>) {
+    fn check(&mut self, name: &str, text: &str, properties: &Properties) {
+        let variable = properties.variable(name);
         let of_listener = listener_keys::known_in_file(name);
         let judged = match of_listener {
             Some(key) => key.name(),
             None => name,
         };
         if name.starts_with("zookeeper.") {
-            self.problems.push(no_zookeeper(name, text, variable));
+            // An empty value unsets the key, which is how `--override` takes it out of a file.
+            if !text.trim().is_empty() {
+                self.problems.push(no_zookeeper(name, text, properties));
+            }
             return;
         }
         match crate::validate(Scope::Broker, judged, text) {
@@ -198,11 +202,11 @@ fn is_invisible(c: char) -> bool {
         || (c.is_control() && !c.is_whitespace())
 }
 
-fn no_zookeeper(name: &str, text: &str, variable: Option<&str>) -> Problem {
+fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> Problem {
     let is_secret = name.contains("password");
     let value = Some(if is_secret { "[hidden]" } else { text });
     // A single node with such a variable starts without ZooKeeper.
-    if variable.is_some() {
+    if properties.variable(name).is_some() {
         let reason = "there is no ZooKeeper here, by which this node could find the others";
         let remedy = "give each node KAFKA_NODE_ID, KAFKA_PROCESS_ROLES=broker,controller, \
                       KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER, a listener CONTROLLER://:9093 and \
@@ -211,8 +215,16 @@ fn no_zookeeper(name: &str, text: &str, variable: Option<&str>) -> Problem {
         return Problem::new(name, value, reason, remedy);
     }
     let reason = "there is no ZooKeeper here: the controllers keep the metadata themselves";
-    let remedy =
-        "take the zookeeper.* keys out; a node without process.roles is its own controller";
+    let mut remedy = "take the zookeeper.* keys out".to_owned();
+    let has_quorum = KRAFT_KEYS.iter().any(|key| properties.get(key).is_some());
+    if name == "zookeeper.connect" && !has_quorum {
+        remedy += &format!(
+            ". If the cluster has, or will have, more than one broker, also write these lines on three of its nodes \
+             before their first start, each with its own node.id:{}\nTo use this file unchanged, as in a course, run \
+             `kcli compat install` and start with zookeeper-server-start.sh and kafka-server-start.sh",
+            quorum_lines(properties)
+        );
+    }
     Problem::new(name, value, reason, remedy)
 }
 

@@ -14,6 +14,7 @@ mod implausible;
 mod likely_mistake;
 mod listen;
 mod listeners;
+pub(crate) mod missing_quorum;
 mod node_logins;
 mod problem;
 mod quorum;
@@ -23,6 +24,7 @@ mod secrets;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod voter_mismatch;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -46,6 +48,7 @@ pub use http::Http;
 pub(crate) use implausible::why_implausible;
 pub use likely_mistake::likely_mistake;
 pub use listeners::{AdvertisedListener, Listener, Listeners, SecurityProtocol};
+pub use missing_quorum::quorum_lines;
 pub use node_logins::NodeLogin;
 pub use problem::{Problem, Problems, Warning};
 pub use quorum::{Quorum, Voter};
@@ -57,6 +60,7 @@ pub use settings::{
     MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, Sockets, Tokens, Topics,
     Transactions,
 };
+pub use voter_mismatch::VoterMismatch;
 
 /// Facts about this machine, and about how the node was started.
 #[derive(Clone, Debug)]
@@ -83,6 +87,8 @@ pub struct ServerConfig {
     pub http: Http,
     /// The voters of the metadata quorum.
     pub quorum: Quorum,
+    /// The key whose value suggests several brokers although no quorum is configured, if there is one.
+    pub sign_of_several_brokers: Option<&'static str>,
     /// `log.dirs`, else `log.dir`.
     pub log_dirs: Vec<PathBuf>,
     /// `metadata.log.dir`, else the first of `log_dirs`.

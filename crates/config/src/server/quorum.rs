@@ -31,13 +31,24 @@ pub(super) const VOTERS: &str = "controller.quorum.voters";
 pub(super) const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
 impl Quorum {
+    /// Parses the values of `controller.quorum.voters` and `controller.quorum.bootstrap.servers`, where an empty text
+    /// means that the key is not set. `None` if the one that counts is malformed.
+    #[must_use]
+    pub fn parse(voters: &str, bootstrap_servers: &str) -> Option<Self> {
+        Self::from_values(voters.trim(), bootstrap_servers.trim()).ok()
+    }
+
     pub(super) fn read(reader: &Reader<'_>) -> Result<Self, Problem> {
-        let text = |name| reader.text(name).filter(|text| !text.is_empty());
-        if let Some(voters) = text(VOTERS) {
+        let text = |name| reader.text(name).unwrap_or_default();
+        Self::from_values(text(VOTERS), text(BOOTSTRAP))
+    }
+
+    fn from_values(voters: &str, bootstrap_servers: &str) -> Result<Self, Problem> {
+        if !voters.is_empty() {
             return read_voters(voters).map(Self::Voters);
         }
-        if let Some(servers) = text(BOOTSTRAP) {
-            return read_servers(servers).map(Self::Bootstrap);
+        if !bootstrap_servers.is_empty() {
+            return read_servers(bootstrap_servers).map(Self::Bootstrap);
         }
         Ok(Self::Embedded)
     }

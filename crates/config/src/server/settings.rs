@@ -70,6 +70,8 @@ settings! {
         queued_max_request_bytes: i64 = "queued.max.request.bytes",
         /// How long a request to another node may take.
         request_timeout: Duration = "request.timeout.ms",
+        /// Threads that serve connections and requests; 0 means that the number of processors decides.
+        request_threads: i32 = "raudal.request.threads",
     }
 
     /// Heartbeats and sessions of brokers.
@@ -264,5 +266,7 @@ settings! {
         metadata_log_max_record_bytes_between_snapshots: i64 = "metadata.log.max.record.bytes.between.snapshots",
         /// A voter that hears nothing from a leader for about this long starts an election.
         controller_quorum_election_timeout: Duration = "controller.quorum.election.timeout.ms",
+        /// Whether controllers with empty metadata directories may create a new cluster.
+        auto_create_cluster_enable: bool = "raudal.auto.create.cluster.enable",
     }
 }

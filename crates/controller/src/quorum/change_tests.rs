@@ -71,6 +71,7 @@ impl Node {
                 false => Joining::Never,
             },
             names_voters: true,
+            may_create_cluster: true,
             voters: if observed.is_empty() {
                 vec![voter]
             } else {

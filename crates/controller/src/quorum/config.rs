@@ -29,6 +29,8 @@ pub(crate) struct QuorumConfig {
     /// Whether `controller.quorum.voters` names them, so that the operator keeps their addresses up to date. Otherwise
     /// they are those that this node was formatted with.
     pub(crate) names_voters: bool,
+    /// `raudal.auto.create.cluster.enable`: whether voters with empty stores may found the quorum.
+    pub(crate) may_create_cluster: bool,
     /// Controllers that may know the voters, for a node that is not one of the first.
     pub(crate) observed: Vec<Connector>,
     /// The cluster that this node was formatted for.
@@ -156,6 +158,14 @@ impl QuorumConfig {
                 && (voter.node.directory_id == self.identity.directory_id
                     || voter.node.directory_id == types::DirectoryId::ZERO)
         })
+    }
+
+    /// The other controllers that the configuration names.
+    pub(super) fn other_controllers(&self) -> Vec<Connector> {
+        let own = self.identity.node_id;
+        let others = self.voters.iter().filter(|voter| voter.node_id != own);
+        let others = others.map(|voter| voter.connector.clone());
+        others.chain(self.observed.iter().cloned()).collect()
     }
 
     /// Whether this node decides alone.

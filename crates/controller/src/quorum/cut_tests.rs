@@ -126,6 +126,7 @@ impl Cluster {
             joining: Joining::Never,
             voters: (0..self.links.len()).map(voter).collect(),
             names_voters: true,
+            may_create_cluster: true,
             observed: Vec::new(),
             cluster_id: None,
             timing: Timing::default(),

@@ -13,6 +13,9 @@ pub(crate) enum QuorumError {
     /// The store.
     #[error(transparent)]
     Open(#[from] OpenError),
+    /// The only voter has an empty store, and must not create a cluster.
+    #[error("creating a cluster is disabled")]
+    CreationDisabled,
     /// Raft refused its settings, or what the store held.
     #[error("raft cannot start: {0}")]
     Raft(String),

@@ -15,6 +15,9 @@
 //!
 //! and the first leader puts the disks on record before it decides anything. A voter whose disk is not
 //! on record by then gets no entries until it is, so nothing ever rests on a disk that is not on record.
+//!
+//! With `raudal.auto.create.cluster.enable=false` a node founds nothing, and answers like one that remembers an older
+//! quorum, so that nodes without the key do not count it as a founder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -122,7 +125,7 @@ fn is_founding(local: &Local, membership: &Membership) -> bool {
     let own = membership.get_node(&local.id());
     match own {
         Some(own) => own.directory_id == DirectoryId::ZERO,
-        None => membership.nodes().next().is_none(),
+        None => local.may_create_cluster && membership.nodes().next().is_none(),
     }
 }
 
@@ -191,6 +194,14 @@ pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome,
             // A quorum that does not count on this node, or has it on record: the leader sends the
             // log.
             let _taken_in = ask(local, &local.peers.to(address), Wish::Log).await;
+        } else if !local.may_create_cluster {
+            if !std::mem::replace(&mut is_told, true) {
+                tracing::warn!(
+                    "this controller has no metadata log, and raudal.auto.create.cluster.enable=false forbids \
+                     creating a new cluster; it waits for the existing quorum. If a majority of the controllers have \
+                     lost their disks, stop them all and restore a backup with `raudal format --restore`"
+                );
+            }
         } else if let Some(controller) = remembers {
             // However many disks are empty: what it remembers was decided. Its quorum has to come back.
             if !std::mem::replace(&mut is_told, true) {
@@ -323,10 +334,14 @@ pub(super) async fn keep_in_touch(
     }
 }
 
-/// Whether the others know if they have to call this node with TLS, and to log in.
+/// Whether the others know if they have to call this node with TLS, and to log in. The only voter also records a new
+/// host or port: controllers that join it use that address, and a node that ran alone often has `localhost` on record.
 fn is_recorded(local: &Local) -> bool {
     let membership = local.membership();
     let own = membership.get_node(&local.id());
+    if membership.voter_ids().eq([local.id()]) {
+        return own.is_none_or(|own| own.address == local.own_address);
+    }
     own.is_none_or(|own| protocol(&own.address) == protocol(&local.own_address))
 }
 
@@ -385,8 +400,33 @@ fn patience(way: &Connector) -> Duration {
     ROUND_TRIP_MAX * round_trips
 }
 
-/// `None` for no answer, or one from another cluster or from this node itself.
-async fn ask(local: &Local, way: &Connector, wish: Wish) -> Option<Acquaintance> {
+/// A configured controller that belongs to another cluster than this node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ForeignController {
+    /// Its `node.id`.
+    pub node_id: NodeId,
+    /// The id of its cluster.
+    pub cluster_id: String,
+}
+
+/// Asks each of these controllers once, and returns one that belongs to another cluster.
+pub(super) async fn find_foreign(local: &Local, ways: &[Connector]) -> Option<ForeignController> {
+    let requests = ways.iter().map(|way| introduce(local, way, Wish::None));
+    let responses = futures_util::future::join_all(requests).await;
+    let mut responses = responses.iter().flatten();
+    responses.find_map(|response| foreign(local, response))
+}
+
+fn foreign(local: &Local, response: &wire::IntroduceResponse) -> Option<ForeignController> {
+    let own = local.cluster_id.get()?;
+    (!response.cluster_id.is_empty() && response.cluster_id != own).then(|| ForeignController {
+        node_id: NodeId(response.node_id),
+        cluster_id: response.cluster_id.clone(),
+    })
+}
+
+/// `None` if no response arrives in time.
+async fn introduce(local: &Local, way: &Connector, wish: Wish) -> Option<wire::IntroduceResponse> {
     let request = wire::IntroduceRequest {
         cluster_id: local.cluster_id.get().unwrap_or_default(),
         node_id: local.identity.node_id.0,
@@ -397,15 +437,19 @@ async fn ask(local: &Local, way: &Connector, wish: Wish) -> Option<Acquaintance>
     };
     let mut client = local.peers.client_at(way);
     let asked = timeout(patience(way), client.introduce(request)).await;
-    let answer = asked.ok()?.ok()?.into_inner();
-    let own_cluster_id = local.cluster_id.get();
-    let other_cluster =
-        own_cluster_id.is_some_and(|own| !answer.cluster_id.is_empty() && own != answer.cluster_id);
-    if other_cluster {
+    Some(asked.ok()?.ok()?.into_inner())
+}
+
+/// `None` for no answer, or one from another cluster or from this node itself.
+async fn ask(local: &Local, way: &Connector, wish: Wish) -> Option<Acquaintance> {
+    let answer = introduce(local, way, wish).await?;
+    if let Some(other) = foreign(local, &answer) {
         tracing::warn!(
-            cluster_id = answer.cluster_id,
-            node = answer.node_id,
-            "a controller belongs to another cluster"
+            cluster_id = other.cluster_id,
+            node = other.node_id.0,
+            address = way.address(),
+            "a controller belongs to another cluster and cannot vote in this one; empty the data directories of the \
+             node whose data you do not need, or correct the configured address"
         );
         return None;
     }

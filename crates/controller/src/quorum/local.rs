@@ -55,6 +55,8 @@ pub(crate) struct Local {
     pub(crate) changes: ChangeLock,
     /// The address of this node's controller listener, as others call it.
     pub(crate) own_address: String,
+    /// `raudal.auto.create.cluster.enable`.
+    pub(crate) may_create_cluster: bool,
     /// The last term that this node has given up, and which node should be next.
     pub(crate) resigned: watch::Sender<Option<Resignation>>,
 }

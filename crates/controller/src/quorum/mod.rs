@@ -76,6 +76,7 @@ pub(crate) use config::{BEAT_INTERVAL, Joining, QuorumConfig, SnapshotPolicy, Ti
 pub(crate) use durable::MemoryStore;
 pub(crate) use durable::{FileStore, Identity, OpenError};
 pub(crate) use errors::{QuorumError, StopReason};
+pub use introduce::ForeignController;
 pub(crate) use leadership::LeadershipWatch;
 pub(crate) use node::{MemberState, ProposeError, Quorum};
 pub(crate) use published::{Published, TailPiece};

@@ -19,7 +19,7 @@ use super::durable::{DurableStore, OpenError, Recovered};
 use super::errors::{QuorumError, StopReason};
 use super::exchanged::Exchanged;
 use super::followers::Followers;
-use super::introduce;
+use super::introduce::{self, ForeignController};
 use super::lead;
 use super::leadership::{Leadership, LeadershipWatch, leadership};
 use super::local::{ChangeLock, Local, NOBODY, Pulse, Standing, Step, Uptime};
@@ -31,7 +31,7 @@ use super::raft_types::{Decision, Outcome, Raft, VoterNode, node_id, raft_id};
 use super::records::{self, RecordError};
 use super::service::QuorumService;
 use super::start::{
-    forget_reign, found, is_only_voter, is_pristine, join, make_snapshots, open_store, raft_failed,
+    forget_reign, found, is_pristine, join, make_snapshots, open_store, raft_failed, stored_voters,
 };
 use super::state_machine::{Backlog, StateMachine};
 use super::tasks::Tasks;
@@ -48,6 +48,8 @@ pub(crate) struct Quorum {
     store: Arc<dyn DurableStore>,
     published: Published,
     config: QuorumConfig,
+    /// The voters that the store had at the start.
+    stored_voters: Vec<NodeId>,
     /// Why this node must not go on.
     stop_reason: watch::Sender<Option<StopReason>>,
 }
@@ -102,9 +104,13 @@ impl Quorum {
         let raft_config = config.to_openraft();
         let id = raft_id(config.identity.node_id);
         let is_pristine = is_pristine(&recovered);
+        if is_pristine && config.is_alone() && !config.may_create_cluster {
+            return Err(QuorumError::CreationDisabled);
+        }
+        let stored_voters = stored_voters(&recovered);
         let step = match is_pristine {
             true if config.may_found() && !config.is_alone() => Step::OnProbation,
-            false if !is_only_voter(&recovered, id) => Step::Returning,
+            false if stored_voters != [config.identity.node_id] => Step::Returning,
             true | false => Step::Votes,
         };
         let former_reign = match step {
@@ -152,6 +158,7 @@ impl Quorum {
             exchanged,
             changes: ChangeLock::new(),
             own_address: config.own_address.clone(),
+            may_create_cluster: config.may_create_cluster,
             tasks,
             resigned: watch::Sender::new(None),
         };
@@ -160,6 +167,7 @@ impl Quorum {
             store,
             published,
             config,
+            stored_voters,
             stop_reason: watch::Sender::new(None),
         };
         quorum.spawn_snapshots(backlog);
@@ -211,6 +219,16 @@ impl Quorum {
     /// The folder's owner.
     pub(crate) const fn node_id(&self) -> NodeId {
         self.config.identity.node_id
+    }
+
+    /// The voters that the store had at the start.
+    pub(crate) fn stored_voters(&self) -> &[NodeId] {
+        &self.stored_voters
+    }
+
+    /// Asks each configured controller once, and returns one that belongs to another cluster.
+    pub(crate) async fn find_foreign_controller(&self) -> Option<ForeignController> {
+        introduce::find_foreign(&self.local, &self.config.other_controllers()).await
     }
 
     /// The cluster, once this node knows it.

@@ -26,6 +26,7 @@ fn config(id: i32, voters: Vec<Voter>) -> QuorumConfig {
         joining: Joining::Never,
         voters,
         names_voters: true,
+        may_create_cluster: true,
         observed: Vec::new(),
         cluster_id: None,
         timing: Timing::default(),

@@ -10,7 +10,7 @@ use types::NodeId;
 
 use super::durable::{self, FileStore, Identity, OpenError, Recovered};
 use super::raft_types::{LogId, Membership, StoredMembership, Vote, VoterNode, raft_id};
-use super::start::is_only_voter;
+use super::start::stored_voters;
 use super::state_machine::{self, stored_snapshot};
 
 /// Makes the store of a node that has decided alone in that term, and whose log up to the image is in a snapshot. There
@@ -56,7 +56,7 @@ pub(crate) fn stored_image(
     let Some(stored) = durable::read(disk, dir)? else {
         return Ok(None);
     };
-    let is_alone = is_only_voter(&stored, raft_id(node_id));
+    let is_alone = stored_voters(&stored) == [node_id];
     let image = state_machine::stored_image(&stored, is_alone);
     image.map(Some).map_err(OpenError::Unreadable)
 }
@@ -83,7 +83,7 @@ mod tests {
         found().expect("made");
         let (store, recovered) = FileStore::open(Arc::new(RealDisk), &dir, &own).expect("intact");
         drop(store);
-        assert!(!is_pristine(&recovered) && is_only_voter(&recovered, 3));
+        assert!(!is_pristine(&recovered) && stored_voters(&recovered) == [NodeId(3)]);
         assert_eq!(
             recovered.last_log_id().map(|id| id.leader_id.term),
             Some(17)

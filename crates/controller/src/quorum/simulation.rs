@@ -108,6 +108,7 @@ impl SimulatedVoter {
             joining: Joining::Never,
             voters: voters.collect(),
             names_voters: true,
+            may_create_cluster: true,
             observed: Vec::new(),
             cluster_id: Some("simulated".to_owned()),
             timing: Timing {

@@ -10,13 +10,14 @@ use openraft::entry::RaftPayload as _;
 use openraft::error::{Fatal, InitializeError, RaftError};
 use storage::disk::{Disk, RealDisk};
 use tokio::sync::watch;
+use types::NodeId;
 
 use super::config::{MissingStore, QuorumConfig, SnapshotPolicy, Voter};
 use super::durable::{FileStore, OpenError, Recovered};
 use super::errors::{QuorumError, StopReason};
 use super::introduce;
 use super::local::{Local, ServerMetrics};
-use super::raft_types::{Raft, Vote, VoterNode, raft_id};
+use super::raft_types::{Membership, Raft, Vote, VoterNode, node_id, raft_id};
 use super::state_machine::Backlog;
 use super::tasks::Tasks;
 
@@ -64,12 +65,7 @@ pub(super) async fn join(
                 .map_err(|error| StopReason::Raft(error.to_string()))?,
         }
     }
-    let others = config
-        .voters
-        .iter()
-        .filter(|voter| voter.node_id != config.identity.node_id);
-    let others = others.map(|voter| voter.connector.clone());
-    let known: Vec<_> = others.chain(config.observed.iter().cloned()).collect();
+    let known = config.other_controllers();
     let mut in_touch = pin!(introduce::keep_in_touch(local, &known, config.joining));
     if !local.standing.votes() {
         tokio::select! {
@@ -96,8 +92,8 @@ pub(super) fn is_pristine(recovered: &Recovered) -> bool {
     recovered.vote.is_none() && recovered.last_log_id().is_none() && recovered.snapshot.is_none()
 }
 
-/// Whether this node decides alone, by the newest membership in its store.
-pub(super) fn is_only_voter(recovered: &Recovered, own: u64) -> bool {
+/// The voters by the newest membership in the store.
+pub(super) fn stored_voters(recovered: &Recovered) -> Vec<NodeId> {
     let mut in_log = recovered.entries.iter().rev();
     let in_log = in_log.find_map(|entry| entry.get_membership());
     let in_snapshot = || {
@@ -105,7 +101,8 @@ pub(super) fn is_only_voter(recovered: &Recovered, own: u64) -> bool {
         Some(snapshot.meta.last_membership.membership())
     };
     let membership = in_log.or_else(in_snapshot);
-    membership.is_some_and(|it| it.voter_ids().eq([own]))
+    let voters = membership.into_iter().flat_map(Membership::voter_ids);
+    voters.map(node_id).collect()
 }
 
 /// openraft lets the leader of the last term lead on at once when it starts again, without an election. That is right

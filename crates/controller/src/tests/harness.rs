@@ -102,6 +102,7 @@ impl Node {
             joining: Joining::Never,
             voters,
             names_voters: true,
+            may_create_cluster: true,
             observed: Vec::new(),
             cluster_id: Some(self.cluster_id.to_owned()),
             timing: Timing::default(),

@@ -1,5 +1,7 @@
 //! Several nodes form a cluster, lose nodes and replace them.
 
+mod split;
+
 use std::process::Stdio;
 use std::time::Duration;
 
