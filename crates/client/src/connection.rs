@@ -86,8 +86,11 @@ impl BrokerConnection {
         access: &Access,
     ) -> Result<Self, NotOpened> {
         let start = Instant::now();
+        let reroute = access.reroute.as_ref();
+        let reroute = reroute.filter(|(advertised, _)| advertised == address);
         let options = Options {
             client_id: Some(Str::from(config.client_id.as_str())),
+            dial_instead: reroute.map(|(_, local)| (local.host.clone(), local.port)),
             connect_timeout: config.connect_timeout,
             request_timeout: config.request_timeout,
             max_response_bytes: config.response_bytes_max,

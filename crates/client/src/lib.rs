@@ -23,6 +23,7 @@ mod coordinator;
 mod error;
 pub mod group;
 mod key_type;
+mod local_route;
 mod login;
 mod lookup;
 pub mod metadata;
@@ -41,6 +42,7 @@ pub use config::{Acks, Config, ConsumerConfig, IsolationLevel, ProducerConfig, R
 pub use consumer::Consumer;
 pub use error::{Attempt, Error, Refusal, Result};
 pub use group::{GroupConfig, GroupConsumer, GroupProtocol};
+pub use local_route::LocalRoute;
 pub use producer::Producer;
 pub use security::Security;
 pub use settings::{SettingError, Settings};

@@ -6,7 +6,7 @@ use std::fmt;
 use net::tls::{Connector, Settings};
 
 use crate::login::{Login, Proof};
-use crate::{Error, Result, SettingError};
+use crate::{Address, Error, Result, SettingError};
 
 const PROTOCOL: &str = "security.protocol";
 
@@ -65,6 +65,8 @@ pub(crate) struct Access {
     pub(crate) tls: Option<Connector>,
     /// For connections that begin with a login.
     pub(crate) proof: Option<Proof>,
+    /// For the one broker that is not dialled at its advertised address, with the address to dial.
+    pub(crate) reroute: Option<(Address, Address)>,
 }
 
 impl Access {
@@ -169,6 +171,7 @@ impl Security {
         Ok(Access {
             proof: proof.map_err(|reason| Error::InvalidConfig { reason })?,
             tls: self.connector().await?,
+            reroute: None,
         })
     }
 

@@ -21,6 +21,12 @@ pub struct BrokerVersions {
 }
 
 impl BrokerVersions {
+    /// Whether the broker answers Raudal's own questions; `None` if it is not Raudal.
+    pub(crate) fn question_support(&self) -> Option<bool> {
+        let (_, max) = self.supported_features.get("raudal.version")?;
+        Some(*max >= protocol::ask::SINCE_LEVEL)
+    }
+
     pub(crate) fn from_response(response: &ApiVersionsResponse) -> Self {
         let ranges = response.api_keys.iter();
         let supported = response.supported_features.iter();

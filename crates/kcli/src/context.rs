@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use client::{Address, Admin, Client, Config, Security, Settings};
+use client::{Address, Admin, Client, Config, LocalRoute, Security, Settings};
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock, TimestampMs};
@@ -37,6 +37,8 @@ pub(crate) struct Context {
     security: Security,
     /// The same with a password that was typed.
     complete_security: OnceCell<Security>,
+    /// How to reach a broker on this machine whose advertised address cannot be reached from here.
+    pub(crate) local_route: OnceCell<Option<LocalRoute>>,
     /// The properties file that sets `group.id`, if one does. Such files often belong to an application.
     pub(crate) group_origin: Option<String>,
     /// The options that say which cluster it is and how to log in, for another kcli.
@@ -92,6 +94,7 @@ impl Context {
             settings,
             security,
             complete_security: OnceCell::new(),
+            local_route: OnceCell::new(),
             group_origin: sources.group_of_application().map(ToOwned::to_owned),
             connection_arguments: global.connection_arguments(),
             command_config: global.command_config.clone(),
@@ -120,7 +123,8 @@ impl Context {
             .get_or_try_init(|| self.with_password());
         let security = security.await?;
         let bootstrap = config.bootstrap.clone();
-        let connected = Client::connect_with(config, security).await;
+        let route = self.local_route.get().cloned().flatten();
+        let connected = Client::connect_via(config, security, route).await;
         connected.map_err(|error| {
             let mut failure = Failure::from(error);
             if !security.has_login()

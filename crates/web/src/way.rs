@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use client::{Address, Client, Config, Security, SettingError};
+use client::{Address, Client, Config, LocalRoute, Security, SettingError};
 use config::server::ServerConfig;
 use config::tls;
 use security::sasl::{Hash, Mechanism};
@@ -137,17 +137,42 @@ impl Way {
         let mut mechanisms = mechanisms.to_vec();
         mechanisms.sort_by_key(|it| !(is_in_file && *it == Mechanism::Plain));
         let mut mechanisms = mechanisms.iter().peekable();
+        let route = local_route(config, entrance).await;
         loop {
             let security = security(config, entrance, mechanisms.next().zip(login));
             let security = security.map_err(|error| client::Error::InvalidConfig {
                 reason: error.to_string(),
             })?;
-            match Box::pin(Client::connect_with(settings(entrance), &security)).await {
+            match Box::pin(Client::connect_via(
+                settings(entrance),
+                &security,
+                route.clone(),
+            ))
+            .await
+            {
                 Err(client::Error::LoginRefused { .. }) if mechanisms.peek().is_some() => {}
                 connected => return connected,
             }
         }
     }
+}
+
+/// The route to this node's own listener, if the node cannot reach the address that it advertises for it.
+async fn local_route(config: &ServerConfig, entrance: &Entrance) -> Option<LocalRoute> {
+    let mut listeners = config.listeners.broker.iter();
+    let bind = &listeners.find(|own| own.name == entrance.name)?.bind;
+    let host = match bind.host.as_str() {
+        "" | "0.0.0.0" => "127.0.0.1",
+        "::" => "::1",
+        host => host,
+    };
+    let port = if bind.port == 0 {
+        entrance.address.port
+    } else {
+        bind.port
+    };
+    let advertised = Address::new(entrance.address.host.clone(), entrance.address.port);
+    LocalRoute::if_needed(advertised, Address::new(host, port)).await
 }
 
 fn is_on_loopback(config: &ServerConfig, entrance: &Entrance) -> bool {

@@ -2,14 +2,11 @@
 
 use bytes::Bytes;
 use protocol::Str;
-use protocol::ask::SINCE_LEVEL;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Admin;
 use crate::Error;
-
-const RAUDAL_VERSION: &str = "raudal.version";
 
 /// Why a broker has not answered a question about itself.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -59,12 +56,10 @@ impl Admin {
         }
         let connection = self.client.broker(node_id).await?;
         let subject = subject.to_owned();
-        match connection.versions.supported_features.get(RAUDAL_VERSION) {
+        match connection.versions.question_support() {
             None => return Err(AskError::NotRaudal { node_id, subject }),
-            Some((_, max)) if *max < SINCE_LEVEL => {
-                return Err(AskError::TooOld { node_id, subject });
-            }
-            Some(_) => {}
+            Some(false) => return Err(AskError::TooOld { node_id, subject }),
+            Some(true) => {}
         }
         let what = || format!("{subject} of broker {node_id}");
         let body = serde_json::to_vec(question).map_err(|error| Error::InvalidConfig {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use client::Admin;
+use client::{Admin, LocalRoute};
 use tokio::time::Instant;
 
 use crate::context::Context;
@@ -65,7 +65,7 @@ pub(super) async fn admin(context: &Context, within: Duration) -> Result<Admin> 
     let mut is_told = false;
     loop {
         let failure = match context.admin().await {
-            Ok(admin) => return Ok(admin),
+            Ok(admin) => return with_local_route(admin, context).await,
             Err(failure) => failure,
         };
         let waited = begun.elapsed();
@@ -77,6 +77,22 @@ pub(super) async fn admin(context: &Context, within: Duration) -> Result<Admin> 
         }
         tokio::time::sleep(TRY_EVERY).await;
     }
+}
+
+/// Connects again if the bootstrap broker is on this machine, which cannot reach its advertised address. Students who
+/// advertise a VM's public address can then use the tools on that VM too.
+async fn with_local_route(admin: Admin, context: &Context) -> Result<Admin> {
+    let find = || LocalRoute::to_bootstrap_broker(admin.client());
+    let Some(route) = context.local_route.get_or_init(find).await else {
+        return Ok(admin);
+    };
+    context.remark(&format!(
+        "warning: the broker at {} advertises {}, which cannot be reached from this machine; using the bootstrap \
+         address instead. If other clients fail, check advertised.listeners and the firewall",
+        admin.client().bootstrap_address(),
+        route.advertised()
+    ));
+    context.admin().await
 }
 
 /// Whether one of the names is known. A mistyped one is not waited for.

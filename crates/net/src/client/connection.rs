@@ -31,6 +31,8 @@ pub struct Options {
     pub max_response_bytes: usize,
     /// [`Connection::send`] refuses further requests while this many are in flight.
     pub max_in_flight_count: usize,
+    /// The host and port to dial instead of the given ones. The certificate must still be for the given host.
+    pub dial_instead: Option<(String, u16)>,
 }
 
 impl Default for Options {
@@ -41,6 +43,7 @@ impl Default for Options {
             request_timeout: Duration::from_secs(30),
             max_response_bytes: 256 * 1024 * 1024,
             max_in_flight_count: 256,
+            dial_instead: None,
         }
     }
 }
@@ -77,7 +80,7 @@ impl Connection {
     /// # Cancel safety
     /// Dropping the future abandons the attempt.
     pub async fn connect(host: &str, port: u16, options: Options) -> Result<Self, Error> {
-        let stream = within(&options, host, port, dial(host, port)).await?;
+        let stream = within(&options, host, port, dial(host, port, &options)).await?;
         Ok(Self::over(stream, options))
     }
 
@@ -94,7 +97,7 @@ impl Connection {
         tls: &Connector,
         options: Options,
     ) -> Result<Self, Error> {
-        let connecting = dial_encrypted(host, port, tls);
+        let connecting = dial_encrypted(host, port, tls, &options);
         let stream = within(&options, host, port, connecting).await?;
         Ok(Self::over(stream, options))
     }
@@ -118,12 +121,12 @@ impl Connection {
         let client_id = client_id.as_ref();
         match tls {
             None => {
-                let mut socket = within(&options, host, port, dial(host, port)).await?;
+                let mut socket = within(&options, host, port, dial(host, port, &options)).await?;
                 let session = log_in(&mut socket, account, client_id, patience).await?;
                 Ok((Self::over(socket, options), session))
             }
             Some(tls) => {
-                let shaking = dial_encrypted(host, port, tls);
+                let shaking = dial_encrypted(host, port, tls, &options);
                 let mut stream = within(&options, host, port, shaking).await?;
                 let session = log_in(&mut stream, account, client_id, patience).await?;
                 Ok((Self::over(stream, options), session))
@@ -329,8 +332,9 @@ async fn dial_encrypted(
     host: &str,
     port: u16,
     tls: &Connector,
+    options: &Options,
 ) -> Result<Stream<TlsStream<TcpStream>>, Error> {
-    let socket = dial(host, port).await?;
+    let socket = dial(host, port, options).await?;
     let connected = tls.connect(host, socket).await;
     connected.map_err(|error| Error::Tls {
         address: format!("{host}:{port}"),
@@ -340,7 +344,9 @@ async fn dial_encrypted(
 }
 
 /// Connects to the first address of the host that accepts.
-async fn dial(host: &str, port: u16) -> Result<TcpStream, Error> {
+async fn dial(host: &str, port: u16, options: &Options) -> Result<TcpStream, Error> {
+    let instead = options.dial_instead.as_ref();
+    let (host, port) = instead.map_or((host, port), |(host, port)| (host, *port));
     let resolved = tokio::net::lookup_host((host, port)).await;
     let addresses = resolved.map_err(|source| Error::Resolve {
         host: host.to_owned(),

@@ -12,6 +12,7 @@ pub(super) fn answer(asking: &Asking) -> Value {
     let may_know =
         asking.with_guard(|it| it.may(Operation::DescribeConfigs, ResourceKind::Cluster, CLUSTER));
     json!({
+        "nodeId": state.node_id().0,
         "version": env!("CARGO_PKG_VERSION"),
         "isDraining": may_know.then(|| state.image().is_draining(state.node_id())),
         "consoles": consoles(&state.config),
