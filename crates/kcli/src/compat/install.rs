@@ -37,9 +37,7 @@ pub(super) fn run(
         fs::create_dir_all(&install.dir).map_err(at_folder)?;
     }
     let names = tools.flat_map(|tool| {
-        let as_in_archives = tool
-            .starts_with("kafka-")
-            .then(|| format!("{tool}{SUFFIX}"));
+        let as_in_archives = (tool != "cub").then(|| format!("{tool}{SUFFIX}"));
         [tool.to_owned()].into_iter().chain(as_in_archives)
     });
     let items = names.map(|name| {

@@ -33,6 +33,7 @@ mod storage;
 mod topic_filter;
 mod topics;
 mod transactions;
+mod zookeeper;
 
 pub(crate) use server::become_server;
 
@@ -122,6 +123,14 @@ const TOOLS: &[Tool] = &[
     Tool {
         name: "kafka-transactions",
         run: transactions::run,
+    },
+    Tool {
+        name: "zookeeper-server-start",
+        run: server::start_zookeeper,
+    },
+    Tool {
+        name: "zookeeper-server-stop",
+        run: server::stop_zookeeper,
     },
 ];
 

@@ -1,4 +1,4 @@
-//! `kafka-server-start` and `kafka-server-stop`: the server is the program `raudal`.
+//! The start and stop scripts of Kafka and of ZooKeeper: either server is the program `raudal`.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, OpenOptions};
@@ -6,47 +6,158 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use config::Properties;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::names::KAFKA_VERSION;
+use super::zookeeper::{self, Translation};
 use crate::cmd::dev;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{note, write_stdout};
+use crate::text_file::{self, NotUnicode};
 
-const SERVER: &str = "raudal";
-const USAGE: &str =
-    "USAGE: kafka-server-start [-daemon] server.properties [--override property=value]*";
-/// Where a server in the background writes to, below `$LOG_DIR` or `logs`.
-const LOG_FILE: &str = "kafkaServer.out";
 /// Words after which the program is no server.
 const NO_SERVER: [&[u8]; 3] = [b"format", b"check-config", b"help"];
 
-/// Becomes the server, or starts it in the background.
+/// What differs between the scripts for brokers and those for ZooKeeper.
+struct ServerKind {
+    /// The word in the scripts' names.
+    name: &'static str,
+    /// The first word of the process's command line, by which the stop script finds it.
+    process_name: &'static str,
+    arguments: &'static str,
+    /// Where a server in the background writes to, below `$LOG_DIR` or `logs`.
+    log_file: &'static str,
+    /// Builds the server's command from the script's arguments.
+    command: fn(&[OsString]) -> Result<Command>,
+}
+
+const KAFKA: ServerKind = ServerKind {
+    name: "kafka",
+    process_name: "raudal",
+    arguments: "server.properties [--override property=value]*",
+    log_file: "kafkaServer.out",
+    command: broker_command,
+};
+
+const ZOOKEEPER: ServerKind = ServerKind {
+    name: "zookeeper",
+    process_name: "raudal-zookeeper",
+    arguments: "zookeeper.properties",
+    log_file: "zookeeper.out",
+    command: controller_command,
+};
+
+/// `kafka-server-start`.
 pub(super) fn start(words: &[OsString]) -> Result {
+    start_server(&KAFKA, words)
+}
+
+/// `zookeeper-server-start`.
+pub(super) fn start_zookeeper(words: &[OsString]) -> Result {
+    start_server(&ZOOKEEPER, words)
+}
+
+/// Becomes the server, or starts it in the background.
+fn start_server(kind: &ServerKind, words: &[OsString]) -> Result {
     let (is_daemon, words) = match words.split_first() {
         Some((first, rest)) if first == "-daemon" || first == "--daemon" => (true, rest),
         _ => (false, words),
     };
     match words.first().and_then(|word| word.to_str()) {
         None | Some("--help" | "-h") => {
-            note(USAGE);
+            note(&format!(
+                "USAGE: {}-server-start [-daemon] {}",
+                kind.name, kind.arguments
+            ));
             return Err(Failure::reported(Exit::Failed));
         }
         Some("--version") => return write_stdout(format!("{KAFKA_VERSION}\n").as_bytes()),
         Some(_) => {}
     }
-    match is_daemon {
-        true => in_background(words),
-        false => become_server(words),
+    let command = (kind.command)(words)?;
+    if is_daemon {
+        in_background(command, kind.log_file)
+    } else {
+        exec(command)
+    }
+}
+
+fn broker_command(words: &[OsString]) -> Result<Command> {
+    let mut command = Command::new(program()?);
+    command.args(words);
+    // The server reports a file that cannot be read, with its own exit code. A pipe can be read only once.
+    let path = words.first().map(Path::new).filter(|path| path.is_file());
+    let Some(mut properties) = path.and_then(|path| read_properties(path).ok()) else {
+        return Ok(command);
+    };
+    let words: Vec<&str> = words.iter().filter_map(|word| word.to_str()).collect();
+    let separate = words
+        .windows(2)
+        .filter(|pair| pair[0] == "--override")
+        .map(|pair| pair[1]);
+    let joined = words
+        .iter()
+        .filter_map(|word| word.strip_prefix("--override="));
+    for (key, value) in separate
+        .chain(joined)
+        .filter_map(|text| text.split_once('='))
+    {
+        properties.set(key.trim(), value);
+    }
+    apply(&zookeeper::connect_broker(&properties)?, &mut command);
+    Ok(command)
+}
+
+fn controller_command(words: &[OsString]) -> Result<Command> {
+    let [path] = words else {
+        return Err(Failure::usage(
+            "zookeeper-server-start takes one file and no options",
+        ));
+    };
+    let path = Path::new(path);
+    let host_name = rustix::system::uname()
+        .nodename()
+        .to_string_lossy()
+        .into_owned();
+    let translation = zookeeper::controller(&read_properties(path)?, &host_name);
+    let mut command = Command::new(program()?);
+    command.arg0(ZOOKEEPER.process_name);
+    // Variables such as `KAFKA_BROKER_ID` are meant for the broker on this machine.
+    let variables = std::env::vars_os().map(|(name, _)| name);
+    for name in variables.filter(|name| name.as_encoded_bytes().starts_with(b"KAFKA_")) {
+        command.env_remove(name);
+    }
+    apply(
+        &translation.map_err(|failure| failure.at(&path.display()))?,
+        &mut command,
+    );
+    Ok(command)
+}
+
+fn read_properties(path: &Path) -> Result<Properties> {
+    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::failed)?;
+    Properties::parse(&text).map_err(|error| Failure::failed(error.to_string()).at(&path.display()))
+}
+
+fn apply(translation: &Translation, command: &mut Command) {
+    translation.notes.iter().for_each(|line| note(line));
+    for setting in &translation.overrides {
+        command.args(["--override", setting]);
     }
 }
 
 /// Puts the server in the place of this process, so that signals and exit codes are its own.
 pub(crate) fn become_server(words: &[OsString]) -> Result {
-    let program = program()?;
-    let error = Command::new(&program).args(words).exec();
-    Err(Failure::failed(format!("{}: {error}", program.display())))
+    let mut command = Command::new(program()?);
+    command.args(words);
+    exec(command)
+}
+
+fn exec(mut command: Command) -> Result {
+    let error = command.exec();
+    Err(Failure::failed(error.to_string()).at(&command.get_program().display()))
 }
 
 /// The server's program.
@@ -57,11 +168,10 @@ fn program() -> Result<PathBuf> {
     })
 }
 
-fn in_background(words: &[OsString]) -> Result {
-    let program = program()?;
+fn in_background(mut command: Command, log_file: &str) -> Result {
     let folder = std::env::var_os("LOG_DIR").filter(|dir| !dir.is_empty());
     let folder = folder.map_or_else(|| PathBuf::from("logs"), PathBuf::from);
-    let path = folder.join(LOG_FILE);
+    let path = folder.join(log_file);
     let at = |error: std::io::Error| Failure::failed(format!("{}: {error}", path.display()));
     fs::create_dir_all(&folder).map_err(at)?;
     #[expect(
@@ -73,16 +183,14 @@ fn in_background(words: &[OsString]) -> Result {
         .append(true)
         .open(&path)
         .map_err(at)?;
-    let mut command = Command::new(&program);
     command
-        .args(words)
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log);
     // A group of its own: Ctrl-C in this terminal is not for the server.
     let child = command.process_group(0).spawn();
-    let child =
-        child.map_err(|error| Failure::failed(format!("{}: {error}", program.display())))?;
+    let program = command.get_program().display();
+    let child = child.map_err(|error| Failure::failed(format!("{program}: {error}")))?;
     note(&format!(
         "process {} is starting; it writes to {}",
         child.id(),
@@ -91,15 +199,25 @@ fn in_background(words: &[OsString]) -> Result {
     Ok(())
 }
 
-/// Asks all servers of this machine to stop, as far as this user may.
+/// `kafka-server-stop`.
 pub(super) fn stop(words: &[OsString]) -> Result {
+    stop_servers(&KAFKA, words)
+}
+
+/// `zookeeper-server-stop`.
+pub(super) fn stop_zookeeper(words: &[OsString]) -> Result {
+    stop_servers(&ZOOKEEPER, words)
+}
+
+/// Asks all such servers of this machine to stop, as far as this user may.
+fn stop_servers(kind: &ServerKind, words: &[OsString]) -> Result {
     if let Some(word) = words.first() {
         return Err(Failure::usage(format!("{}: not supported", word.display()))
             .hint("end one server by its process id: kill PID; or `kcli dev stop ID`, or systemctl stop raudal"));
     }
-    let servers = servers(Path::new("/proc"))?;
+    let servers = servers(Path::new("/proc"), kind)?;
     if servers.is_empty() {
-        write_stdout(b"No kafka server to stop\n")?;
+        write_stdout(format!("No {} server to stop\n", kind.name).as_bytes())?;
         return Err(Failure::reported(Exit::Failed));
     }
     for server in servers {
@@ -110,7 +228,7 @@ pub(super) fn stop(words: &[OsString]) -> Result {
 }
 
 /// The processes below this folder that are servers.
-fn servers(processes: &Path) -> Result<Vec<Pid>> {
+fn servers(processes: &Path, kind: &ServerKind) -> Result<Vec<Pid>> {
     let mut servers = Vec::new();
     for entry in fs::read_dir(processes)? {
         let entry = entry?;
@@ -123,7 +241,7 @@ fn servers(processes: &Path) -> Result<Vec<Pid>> {
         };
         // A process that has ended meanwhile has no command line.
         let line = fs::read(entry.path().join("cmdline")).unwrap_or_default();
-        if is_server(&line) {
+        if is_server(&line, kind) {
             servers.push(pid);
         }
     }
@@ -131,11 +249,11 @@ fn servers(processes: &Path) -> Result<Vec<Pid>> {
 }
 
 /// Whether this command line, with zeros between its words, starts a server.
-fn is_server(line: &[u8]) -> bool {
+fn is_server(line: &[u8], kind: &ServerKind) -> bool {
     use std::os::unix::ffi::OsStrExt as _;
     let mut words = line.split(|byte| *byte == 0);
     let program = words.next().map(|word| Path::new(OsStr::from_bytes(word)));
-    let is_raudal = program.and_then(Path::file_name) == Some(OsStr::new(SERVER));
+    let is_raudal = program.and_then(Path::file_name) == Some(OsStr::new(kind.process_name));
     is_raudal && words.next().is_none_or(|word| !NO_SERVER.contains(&word))
 }
 
@@ -152,18 +270,18 @@ mod tests {
             ("9", "raudal\0format\0-c\0x\0"),
             ("10", "less\0raudal\0"),
             ("11", ""),
+            ("12", "raudal-zookeeper\0--override\0node.id=2181\0"),
             ("self", "raudal\0"),
         ] {
             let process = folder.path().join(pid);
             fs::create_dir(&process).expect("made");
             fs::write(process.join("cmdline"), line).expect("written");
         }
-        let mut found: Vec<_> = servers(folder.path())
-            .expect("read")
-            .iter()
-            .map(|pid| pid.as_raw_nonzero().get())
-            .collect();
-        found.sort_unstable();
-        assert_eq!(found, [7, 8]);
+        for (kind, expected) in [(KAFKA, &[7, 8][..]), (ZOOKEEPER, &[12])] {
+            let found = servers(folder.path(), &kind).expect("read");
+            let mut found: Vec<_> = found.iter().map(|pid| pid.as_raw_nonzero().get()).collect();
+            found.sort_unstable();
+            assert_eq!(found, expected);
+        }
     }
 }
