@@ -2,6 +2,7 @@
 
 mod command;
 pub(crate) mod words;
+mod zones;
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,7 @@ use clap::Args;
 use client::Address;
 
 pub(crate) use command::{ask_person, run};
+pub(crate) use zones::NodeLocation;
 
 use crate::cmd::dev;
 use crate::failure::{Failure, Result};
@@ -27,7 +29,7 @@ pub(crate) struct MachineArgs {
     /// The name of the machine (gcloud); {id} is filled in
     #[arg(long, value_name = "NAME")]
     pub(crate) instance: Option<String>,
-    /// Its zone (gcloud); {rack} is filled in, for clusters whose racks are zones
+    /// Its zone (gcloud); {rack} is replaced by broker.rack. Looked up if omitted, or if a node has no rack
     #[arg(long, value_name = "ZONE")]
     pub(crate) zone: Option<String>,
     /// Its project (gcloud)
@@ -39,6 +41,9 @@ pub(crate) struct MachineArgs {
     /// The node's service there, if it is not raudal or several nodes share a machine; {id} is filled in
     #[arg(long, value_name = "NAME")]
     pub(crate) service: Option<String>,
+    /// The zones that [`Self::look_up_zones`] has found, by node id.
+    #[arg(skip)]
+    listed_zones: BTreeMap<i32, String>,
 }
 
 /// What goes to other machines: ssh itself, or gcloud's.
@@ -51,7 +56,7 @@ pub(crate) enum Carrier {
 }
 
 /// The machines of a cluster's nodes.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Machines {
     args: MachineArgs,
     places: BTreeMap<i32, Place>,
@@ -129,6 +134,18 @@ impl Machines {
         place.map_or_else(|| format!("node-{id}"), |place| place.host.clone())
     }
 
+    /// These machines, with the zone of one node looked up if the options leave it open.
+    pub(crate) async fn with_zone_of(&self, id: i32) -> Self {
+        let node = NodeLocation {
+            id,
+            host: &self.host(id),
+            rack: self.rack(id),
+        };
+        let mut machines = self.clone();
+        machines.args.look_up_zones(&[node]).await;
+        machines
+    }
+
     /// The words that run a command on a node's machine.
     pub(crate) fn words(&self, carrier: Carrier, id: i32, command: &str) -> Vec<String> {
         match carrier {
@@ -147,13 +164,13 @@ impl Machines {
         }
     }
 
-    /// Where gcloud finds the machine. A node without a rack, as a controller is, is looked for in all zones.
+    fn rack(&self, id: i32) -> Option<&str> {
+        self.place(id)?.rack.as_deref()
+    }
+
+    /// Where gcloud finds the machine.
     fn gcloud_options(&self, id: i32) -> Vec<String> {
-        let rack = self.place(id).and_then(|place| place.rack.as_deref());
-        let zone = self.args.zone.as_deref().and_then(|zone| match rack {
-            Some(rack) => Some(zone.replace("{rack}", rack)),
-            None => (!zone.contains("{rack}")).then(|| zone.to_owned()),
-        });
+        let zone = self.args.zone_of(id, self.rack(id));
         let zone = zone.map(|zone| format!("--zone={zone}"));
         let project = self.args.project.as_deref();
         let project = project.map(|project| format!("--project={project}"));
@@ -176,17 +193,23 @@ impl Machines {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_machine_is_looked_for_in_the_zone_that_is_its_nodes_rack() {
-        let args = MachineArgs {
+    pub(super) fn gcloud_args(zone: Option<&str>) -> MachineArgs {
+        MachineArgs {
             place: dev::Place::default(),
             host: None,
             instance: Some("raudal-{id}".to_owned()),
-            zone: Some("{rack}".to_owned()),
+            zone: zone.map(str::to_owned),
             project: None,
             iap: true,
             service: None,
-        };
+            listed_zones: BTreeMap::new(),
+        }
+    }
+
+    #[test]
+    fn the_zone_of_a_machine_is_the_rack_of_its_node_or_else_the_listed_one() {
+        let mut args = gcloud_args(Some("{rack}"));
+        args.listed_zones.insert(101, "europe-west1-c".to_owned());
         let nodes = [1, 101].map(|id| (id, Address::new(format!("k{id}"), 9092)));
         let racks = [(1, "europe-west1-b".to_owned())];
         let machines = Machines::new(args, &nodes.into(), &racks.into()).expect("plain hosts");
@@ -197,7 +220,7 @@ mod tests {
         );
         assert_eq!(
             line(101),
-            "gcloud compute ssh raudal-101 --quiet --tunnel-through-iap --command x"
+            "gcloud compute ssh raudal-101 --quiet --zone=europe-west1-c --tunnel-through-iap --command x"
         );
     }
 }

@@ -36,6 +36,17 @@ pub(crate) fn gcloud(instance: &str, options: &[String], command: &str) -> Vec<S
     words
 }
 
+/// `gcloud compute instances list`, which prints the name and the zone of these instances, separated by a tab.
+pub(super) fn gcloud_list(names: &[&str], project: Option<&str>) -> Vec<String> {
+    let mut words: Vec<String> = ["gcloud", "compute", "instances", "list", "--quiet"]
+        .map(str::to_owned)
+        .into();
+    words.extend(project.map(|project| format!("--project={project}")));
+    words.push(format!("--filter=name=({})", names.join(" ")));
+    words.push("--format=value(name,zone.basename())".to_owned());
+    words
+}
+
 /// An `scp` command into the home folder.
 pub(crate) fn scp(file: &str, host: &str) -> Vec<String> {
     let words = [

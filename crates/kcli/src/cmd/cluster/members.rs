@@ -1,10 +1,13 @@
-//! The nodes of a cluster, and what their absence would cost. Sends no requests.
+//! The nodes of a cluster, where they run, and what their absence would cost. Sends no requests to the cluster.
 
 use std::collections::BTreeMap;
 
 use client::Address;
 use client::metadata::Partition;
 use inspect::Look;
+
+use super::control::{Method, Reach};
+use crate::machines::NodeLocation;
 
 /// A node: a broker, a voter, or both.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,6 +58,21 @@ pub(super) fn all(look: &Look) -> Vec<Member> {
         member.is_voter = true;
     }
     members.into_values().collect()
+}
+
+/// `reach` with the zones of these members, where gcloud needs them and the options leave them open.
+pub(super) async fn with_zones(reach: &Reach, members: &[Member]) -> Reach {
+    let mut reach = reach.clone();
+    if reach.method == Some(Method::Gcloud) {
+        let nodes = members.iter().map(|member| NodeLocation {
+            id: member.id,
+            host: member.address.as_ref().map_or("", |address| &address.host),
+            rack: member.rack.as_deref(),
+        });
+        let nodes: Vec<_> = nodes.collect();
+        reach.machines.look_up_zones(&nodes).await;
+    }
+    reach
 }
 
 /// The active controller.

@@ -104,7 +104,8 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
             ));
         }
     }
-    let control = control(&lost.reach, &look, &members)?;
+    let reach = members::with_zones(&lost.reach, std::slice::from_ref(&member)).await;
+    let control = control(&reach, &look, &members)?;
     let takes_vote = former.filter(|_| !has_vote);
     let listeners = quorum.listeners.iter().filter(|it| it.node_id == id);
     let listeners: Vec<_> = listeners

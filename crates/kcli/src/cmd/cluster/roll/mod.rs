@@ -64,7 +64,8 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
             None => None,
         },
     };
-    let control = Control::new(&roll.reach, upgrade, &look.cluster.cluster_id, &members)?;
+    let reach = members::with_zones(&roll.reach, &members).await;
+    let control = Control::new(&reach, upgrade, &look.cluster.cluster_id, &members)?;
     let drained = inspect::brokers::draining(&admin, &look.cluster).await;
     let drained = drained.into_iter().filter(|(_, drains)| *drains);
     let drained: Vec<i32> = drained.map(|(id, _)| id).collect();

@@ -6,7 +6,7 @@ mod words;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use lab::cluster::{Life, SavedCluster};
+use lab::cluster::{Life, Process, SavedCluster};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tokio_util::sync::CancellationToken;
 
@@ -62,6 +62,8 @@ pub(super) struct Striker {
     args: MethodArgs,
     machines: Machines,
     cluster: Option<SavedCluster>,
+    /// The process that `--pid` named when the drill began.
+    process: Option<Process>,
     /// Whether the user strikes nodes of the `kcli dev start` cluster by hand.
     is_dev_by_hand: bool,
 }
@@ -107,6 +109,9 @@ impl Striker {
             machines: Machines::new(args.machines.clone(), &scene.addresses(), &scene.racks)?,
             is_dev_by_hand: is_ours && kind == Kind::Manual,
             cluster: found.filter(|_| kind == Kind::Dev),
+            process: args
+                .pid
+                .and_then(|pid| Process::identify(pid.try_into().ok()?)),
             args,
         })
     }
@@ -154,7 +159,10 @@ impl Striker {
                 format!("kill -{} {pid}", signal_of(mode).0)
             }
             Kind::Manual => format!("you run {}", self.strike_command(id, mode)),
-            Kind::Ssh | Kind::Gcloud => shown(&self.strike_words(id, mode)),
+            Kind::Ssh | Kind::Gcloud => {
+                let command = self.strike_command(id, mode);
+                shown(&self.machines.words(self.carrier(), id, &command))
+            }
         }
     }
 
@@ -181,9 +189,7 @@ impl Striker {
                     )),
                 }
             }
-            _ => run(&self.strike_words(id, mode), COMMAND_MAX)
-                .await
-                .map(drop),
+            _ => self.run_remotely(id, &self.strike_command(id, mode)).await,
         }
     }
 
@@ -211,6 +217,11 @@ impl Striker {
         match self.kind {
             Kind::Signal if self.args.restore_command.is_none() => self.send(Signal::CONT),
             Kind::Signal => {
+                // A new process cannot start while the struck one holds its ports. After the timeout the command runs
+                // anyway, because it may be able to end that process.
+                if let Some(process) = self.process.as_ref().filter(|_| mode != Mode::Pause) {
+                    process.wait_for_exit(COMMAND_MAX).await;
+                }
                 let words = ["sh".to_owned(), "-c".to_owned(), command];
                 run(&words, COMMAND_MAX).await.map(drop)
             }
@@ -218,9 +229,7 @@ impl Striker {
             Kind::Manual => ask_person(&self.told(id, &command), interrupt)
                 .await
                 .map(drop),
-            _ => run(&self.far_words(id, &command), COMMAND_MAX)
-                .await
-                .map(drop),
+            _ => self.run_remotely(id, &command).await,
         }
     }
 
@@ -272,16 +281,23 @@ impl Striker {
         shown(&words)
     }
 
-    fn strike_words(&self, id: i32, mode: Mode) -> Vec<String> {
-        self.far_words(id, &self.strike_command(id, mode))
+    async fn run_remotely(&self, id: i32, command: &str) -> Result {
+        let carrier = self.carrier();
+        let words = match carrier {
+            Carrier::Ssh => self.machines.words(carrier, id, command),
+            Carrier::Gcloud => {
+                let machines = self.machines.with_zone_of(id).await;
+                machines.words(carrier, id, command)
+            }
+        };
+        run(&words, COMMAND_MAX).await.map(drop)
     }
 
-    fn far_words(&self, id: i32, command: &str) -> Vec<String> {
-        let carrier = match self.kind {
+    fn carrier(&self) -> Carrier {
+        match self.kind {
             Kind::Gcloud => Carrier::Gcloud,
             _ => Carrier::Ssh,
-        };
-        self.machines.words(carrier, id, command)
+        }
     }
 
     fn send(&self, signal: Signal) -> Result {
