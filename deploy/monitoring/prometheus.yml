@@ -10,6 +10,8 @@ rule_files:
 scrape_configs:
   # One job for each cluster. The rules look at jobs whose names begin with raudal.
   - job_name: raudal
+    # For a drill, with the dashboard `failover`:
+    # scrape_interval: 1s
     static_configs:
       # All nodes, controllers too. Each needs http.listeners=HTTP://:9644 to be reached from another machine.
       - targets: ["broker-1:9644", "broker-2:9644", "broker-3:9644"]

@@ -46,7 +46,8 @@ def check(tools: pathlib.Path, programs: pathlib.Path, work: pathlib.Path, strim
         pages = [cluster.get(node, "/metrics") for node in NODES]
         if strimzi:
             count_strimzi(prometheus, strimzi)
-        return problems + [it for page in pages for it in check_page(tools, page)] + check_export(receiver, pages)
+        problems += [problem for page in pages for problem in check_page(tools, page)] + check_export(receiver, pages)
+        return problems + check_lost_quorum(cluster, prometheus, queries)
 
 
 def prepare(cluster: Cluster) -> None:
@@ -72,6 +73,18 @@ def fail_over(cluster: Cluster, prometheus: Prometheus, alerts: dict[str, str]) 
     wait_for(f"the rules {ONE_NODE_DOWN}", lambda: all(found()))
     cluster.start(victim)
     wait_for("the end of the alerts", lambda: not any(found()))
+
+
+def check_lost_quorum(cluster: Cluster, prometheus: Prometheus, queries: set[str]) -> list[str]:
+    """Without an active controller, no panel may show the 0 that the other controllers export as a count."""
+    active = "kafka_controller_kafkacontroller_activecontrollercount"
+    survivor = prometheus.now(f"{active} == 0")[0]["metric"]["instance"]
+    for node in NODES:
+        if cluster.address[node, "HTTP"] != survivor:
+            cluster.processes[node].kill()
+    wait_for("a cluster without an active controller", lambda: prometheus.now(f"sum({active}) == 0"))
+    counts = [query for query in queries if re.search(r"kafkacontroller_(?!activecontroller)", query)]
+    return [f"has a value without an active controller: {query}" for query in counts if prometheus.now(query)]
 
 
 def queries_of(dashboard: pathlib.Path) -> Iterator[str]:

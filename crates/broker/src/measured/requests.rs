@@ -1,5 +1,6 @@
 //! Requests by API: how many, how long, and how they end.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -17,6 +18,20 @@ const QUANTILES: [(&str, f64); 6] = [
     ("0.98", 0.98),
     ("0.99", 0.99),
     ("0.999", 0.999),
+];
+
+/// The errors with which Produce and Fetch requests fail during a failover. They are exported with 0 from the start,
+/// because Prometheus' `rate()` does not count the first sample of a series, and a failover often ends within one scrape.
+const FAILOVER_ERRORS: [(ApiKey, ErrorCode); 9] = [
+    (ApiKey::Produce, ErrorCode::NotLeaderOrFollower),
+    (ApiKey::Produce, ErrorCode::NotEnoughReplicas),
+    (ApiKey::Produce, ErrorCode::RequestTimedOut),
+    (ApiKey::Produce, ErrorCode::KafkaStorageError),
+    (ApiKey::Fetch, ErrorCode::NotLeaderOrFollower),
+    (ApiKey::Fetch, ErrorCode::FencedLeaderEpoch),
+    (ApiKey::Fetch, ErrorCode::UnknownLeaderEpoch),
+    (ApiKey::Fetch, ErrorCode::OffsetNotAvailable),
+    (ApiKey::Fetch, ErrorCode::KafkaStorageError),
 ];
 
 /// All APIs, by their numbers. Each gets its 3 KB of counters with its first request.
@@ -94,6 +109,7 @@ impl Requests {
     /// `now` is monotonic.
     pub(crate) fn write(&self, page: &mut Page<'_>, now: Duration) {
         self.write_counts(page);
+        self.write_errors(page);
         let mut samples = page.family(&names::TOTAL_TIME);
         for api in self.used() {
             let total = api.total.get();
@@ -136,14 +152,22 @@ impl Requests {
         for (name, api) in named() {
             samples.add(&[name.into()], api.total.get().count());
         }
-        let mut samples = page.family(&names::ERRORS);
+    }
+
+    fn write_errors(&self, page: &mut Page<'_>) {
+        let zeros = FAILOVER_ERRORS.map(|(key, error)| ((key.name(), error.name()), 0));
+        let mut errors = BTreeMap::from(zeros);
         for api in self.used() {
             let counts = (-1..).zip(api.by_error.iter().map(Counter::get));
             for (code, count) in counts.filter(|(_, count)| *count > 0) {
                 if let Some(error) = ErrorCode::from_wire(code) {
-                    samples.add(&[api.key.name().into(), error.name().into()], count);
+                    errors.insert((api.key.name(), error.name()), count);
                 }
             }
+        }
+        let mut samples = page.family(&names::ERRORS);
+        for ((request, error), count) in errors {
+            samples.add(&[request.into(), error.into()], count);
         }
     }
 }

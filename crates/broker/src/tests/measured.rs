@@ -139,6 +139,17 @@ async fn records_bytes_requests_and_errors_are_counted_exactly() {
 }
 
 #[tokio::test]
+async fn the_errors_of_a_failover_are_exported_before_the_first_request() {
+    let broker = TestBroker::start().await;
+    broker.scrape().await.has(&[
+        (r#"{request="Produce",error="NOT_LEADER_OR_FOLLOWER"}"#, 0),
+        (r#"{request="Produce",error="NOT_ENOUGH_REPLICAS"}"#, 0),
+        (r#"{request="Fetch",error="NOT_LEADER_OR_FOLLOWER"}"#, 0),
+        (r#"{request="Fetch",error="FENCED_LEADER_EPOCH"}"#, 0),
+    ]);
+}
+
+#[tokio::test]
 async fn a_fetch_that_waits_for_records_does_not_count_as_slow() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;
@@ -146,7 +157,7 @@ async fn a_fetch_that_waits_for_records_does_not_count_as_slow() {
     let mut request = client.fetch_request("t", 0, 0);
     request.max_wait_ms = 60_000;
     let response = client.connection.send(&request, 17).expect("sent");
-    while broker.scrape().await.count(r#"request="Fetch""#) == 0 {
+    while broker.scrape().await.count(r#"request="FetchConsumer""#) == 0 {
         tokio::task::yield_now().await;
     }
     tokio::time::pause();

@@ -2,7 +2,19 @@
 
 use super::grafana::Good::{AboveZero, Any, One, Zero};
 use super::grafana::Panel::{Lines, Stat};
-use super::grafana::{Board, Choice, Panel};
+use super::grafana::{Board, Choice, Panel, TimeSettings};
+
+/// The query for a gauge that only the active controller fills. The others export 0, so without an active controller the
+/// plain sum would claim that nothing is wrong.
+macro_rules! of_active_controller {
+    ($gauge:literal) => {
+        concat!(
+            "sum(kafka_controller_kafkacontroller_",
+            $gauge,
+            "{@}) and on() sum(kafka_controller_kafkacontroller_activecontrollercount{@}) > 0"
+        )
+    };
+}
 
 pub(super) const BOARDS: &[Board] = &[
     Board {
@@ -63,8 +75,16 @@ pub(super) const BOARDS: &[Board] = &[
     },
 ];
 
-const USUAL: (&str, &str) = ("now-1h", "30s");
-const DRILL: (&str, &str) = ("now-5m", "5s");
+const USUAL: TimeSettings = TimeSettings {
+    from: "now-1h",
+    refresh: "30s",
+    min_step: None,
+};
+const DRILL: TimeSettings = TimeSettings {
+    from: "now-5m",
+    refresh: "5s",
+    min_step: Some("1s"),
+};
 
 const NODE: Choice = Choice {
     name: "node",
@@ -98,8 +118,8 @@ const OVERVIEW_ROWS: &[&[Panel]] = &[
         Stat("Under-replicated", "none", Zero, "sum(kafka_server_replicamanager_underreplicatedpartitions{@})"),
     ],
     &[
-        Stat("Topics", "none", Any, "sum(kafka_controller_kafkacontroller_globaltopiccount{@})"),
-        Stat("Partitions", "none", Any, "sum(kafka_controller_kafkacontroller_globalpartitioncount{@})"),
+        Stat("Topics", "none", Any, of_active_controller!("globaltopiccount")),
+        Stat("Partitions", "none", Any, of_active_controller!("globalpartitioncount")),
         Stat("Consumer groups", "none", Any, "sum(raudal_consumergroups{@})"),
         Stat("Connections", "none", Any, "sum(kafka_server_socket_server_metrics_connection_count{@})"),
         Stat("Stored", "bytes", Any, "sum(raudal_log_bytes{@})"),
@@ -379,16 +399,16 @@ const FAILOVER_ROWS: &[&[Panel]] = &[
 // Panels that stand on several dashboards.
 
 #[rustfmt::skip]
-const BROKERS: Panel = Stat("Brokers in service", "none", AboveZero, "sum(kafka_controller_kafkacontroller_activebrokercount{@})");
+const BROKERS: Panel = Stat("Brokers in service", "none", AboveZero, of_active_controller!("activebrokercount"));
 
 #[rustfmt::skip]
-const FENCED: Panel = Stat("Fenced brokers", "none", Zero, "sum(kafka_controller_kafkacontroller_fencedbrokercount{@})");
+const FENCED: Panel = Stat("Fenced brokers", "none", Zero, of_active_controller!("fencedbrokercount"));
 
 #[rustfmt::skip]
 const ACTIVE: Panel = Stat("Active controllers", "none", One, "sum(kafka_controller_kafkacontroller_activecontrollercount{@})");
 
 #[rustfmt::skip]
-const OFFLINE: Panel = Stat("Without a leader", "none", Zero, "sum(kafka_controller_kafkacontroller_offlinepartitionscount{@})");
+const OFFLINE: Panel = Stat("Without a leader", "none", Zero, of_active_controller!("offlinepartitionscount"));
 
 #[rustfmt::skip]
 const RECORDS: Panel = Lines("Records written a second", "short", &[
@@ -397,7 +417,7 @@ const RECORDS: Panel = Lines("Records written a second", "short", &[
 
 #[rustfmt::skip]
 const TROUBLE: Panel = Lines("Partitions in trouble", "none", &[
-    ("sum(kafka_controller_kafkacontroller_offlinepartitionscount{@})", "without a leader"),
+    (of_active_controller!("offlinepartitionscount"), "without a leader"),
     ("sum(kafka_server_replicamanager_underminisrpartitioncount{@})", "below min ISR"),
     ("sum(kafka_server_replicamanager_underreplicatedpartitions{@})", "under-replicated"),
 ]);

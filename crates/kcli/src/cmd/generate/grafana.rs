@@ -12,12 +12,20 @@ pub(super) struct Board {
     /// Part of its address, and the name of its file.
     pub(super) name: &'static str,
     pub(super) title: &'static str,
-    /// The time range with which it opens, and how often it is refreshed.
-    pub(super) time: (&'static str, &'static str),
+    pub(super) time: TimeSettings,
     /// What can be chosen beside the cluster.
     pub(super) choices: &'static [Choice],
     /// The panels of one row share its width.
     pub(super) rows: &'static [&'static [Panel]],
+}
+
+/// The time range and the resolution of a dashboard.
+pub(super) struct TimeSettings {
+    /// The start of the range with which it opens.
+    pub(super) from: &'static str,
+    pub(super) refresh: &'static str,
+    /// Replaces the data source's scrape interval, from which Grafana derives the step and `$__rate_interval`.
+    pub(super) min_step: Option<&'static str>,
 }
 
 /// A variable that has one or all values of a label. Queries name it as `$name`.
@@ -82,18 +90,22 @@ impl Board {
     /// As Grafana imports and provisions it.
     pub(super) fn to_json(&self) -> Value {
         let mark = |[name, colour, query, text]: &[&str; 4]| {
-            json!({
+            let mut mark = json!({
                 "name": name, "datasource": source(), "enable": true, "iconColor": colour,
                 "expr": expand(query), "titleFormat": text,
-            })
+            });
+            if let Some(step) = self.time.min_step {
+                mark["step"] = step.into();
+            }
+            mark
         };
         json!({
             "uid": format!("raudal-{}", self.name),
             "title": format!("Raudal: {}", self.title),
             "tags": ["raudal"],
             "schemaVersion": SCHEMA_VERSION,
-            "time": { "from": self.time.0, "to": "now" },
-            "refresh": self.time.1,
+            "time": { "from": self.time.from, "to": "now" },
+            "refresh": self.time.refresh,
             // One crosshair for all charts.
             "graphTooltip": 1,
             "links": [{
@@ -135,7 +147,7 @@ impl Board {
             let has_lines = row.iter().any(|it| matches!(it, Panel::Lines(..)));
             let height = if has_lines { 8 } else { 4 };
             for (index, panel) in row.iter().enumerate() {
-                let mut panel = panel.to_json();
+                let mut panel = panel.to_json(self.time.min_step);
                 panel["id"] = (panels.len() + 1).into();
                 panel["gridPos"] = json!({ "x": index * width, "y": y, "w": width, "h": height });
                 panels.push(panel);
@@ -147,7 +159,7 @@ impl Board {
 }
 
 impl Panel {
-    fn to_json(&self) -> Value {
+    fn to_json(&self, min_step: Option<&str>) -> Value {
         match *self {
             Self::Stat(title, unit, good, query) => json!({
                 "type": "stat", "title": title, "datasource": source(),
@@ -156,11 +168,23 @@ impl Panel {
                     "unit": unit,
                     "color": { "mode": "thresholds" },
                     "thresholds": { "mode": "absolute", "steps": good.steps() },
+                    // A missing value would get the colour of the first threshold, which may be green.
+                    "mappings": [{
+                        "type": "special",
+                        "options": { "match": "null", "result": { "text": "unknown", "color": "text" } },
+                    }],
                 } },
                 "options": { "graphMode": "none", "reduceOptions": { "calcs": ["lastNotNull"] } },
             }),
             Self::Lines(title, unit, queries) => {
-                let target = |((query, legend), id): (&(&str, &str), char)| json!({ "refId": id, "expr": expand(query), "legendFormat": legend });
+                let target = |((query, legend), id): (&(&str, &str), char)| {
+                    let mut target =
+                        json!({ "refId": id, "expr": expand(query), "legendFormat": legend });
+                    if let Some(step) = min_step {
+                        target["interval"] = step.into();
+                    }
+                    target
+                };
                 json!({
                     "type": "timeseries", "title": title, "datasource": source(),
                     "targets": queries.iter().zip('A'..).map(target).collect::<Vec<_>>(),

@@ -49,6 +49,8 @@ fn rules_text(jobs: &str, runbooks: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use regex::Regex;
 
     use super::super::alerts::ALERTS;
@@ -72,6 +74,19 @@ mod tests {
                 "run: kcli generate grafana --dir deploy/monitoring/dashboards"
             );
         }
+    }
+
+    #[test]
+    fn the_charts_of_the_failover_dashboard_have_a_step_of_one_second() {
+        let board = BOARDS.iter().find(|board| board.name == "failover");
+        let board = board.expect("a dashboard").to_json();
+        let panels = board["panels"].as_array().expect("panels").iter();
+        let steps: BTreeSet<_> = panels
+            .filter(|panel| panel["type"] == "timeseries")
+            .flat_map(|panel| panel["targets"].as_array().expect("queries"))
+            .map(|query| query["interval"].as_str())
+            .collect();
+        assert_eq!(steps, BTreeSet::from([Some("1s")]));
     }
 
     #[test]
