@@ -1,4 +1,4 @@
-# The machines may read their package and their own secrets, and nothing else in the project.
+# The machines may read their package and their secrets, and use the bucket of founding.tf. They have no other access.
 resource "google_service_account" "nodes" {
   account_id   = "${var.name}-nodes"
   display_name = "The machines of the Raudal cluster ${var.name}"

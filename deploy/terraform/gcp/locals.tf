@@ -11,8 +11,19 @@ locals {
 
   replicas = min(3, length(local.brokers))
 
-  # Clients in the network, controllers, brokers, and clients on the internet.
-  ports = { clients = 9092, controllers = 9093, brokers = 9094, outside = 9095 }
+  # Clients in the network, controllers, brokers, clients on the internet, and the console with /metrics.
+  ports = { clients = 9092, controllers = 9093, brokers = 9094, outside = 9095, http = 9644 }
+
+  # The listener on loopback stays for the tunnel to the console.
+  is_monitored = length(var.monitoring_ranges) > 0
+  http_settings = {
+    for id, node in var.nodes : id => merge(
+      { "http.listeners" = "HTTP://127.0.0.1:${local.ports.http},${var.logins ? "HTTPS" : "HTTP"}://${google_compute_address.inside[id].address}:${local.ports.http}" },
+      var.logins ? { "listener.name.https.ssl.client.auth" = "none" } : { "http.allowed.hosts" = local.hosts[id] },
+      # A node that is only a controller has no users who could authenticate.
+      var.logins && !contains(node.roles, "broker") ? { "http.metrics.public" = "true" } : {},
+    )
+  }
 
   listeners = {
     for id, node in var.nodes : id => concat(
@@ -40,7 +51,11 @@ locals {
       voters    = join(",", [for id in local.voters : "${id}@${local.hosts[id]}:${local.ports.controllers}"])
       nodes     = join(";", [for id in local.ids : "User:node-${id}"])
       logins    = var.logins
-      settings  = merge({ "default.replication.factor" = local.replicas }, var.settings)
+      settings = merge(
+        { "default.replication.factor" = local.replicas },
+        local.is_monitored ? local.http_settings[id] : {},
+        var.settings,
+      )
     }), "\r", "")
   }
 }

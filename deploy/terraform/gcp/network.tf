@@ -76,6 +76,20 @@ resource "google_compute_firewall" "outside" {
   }
 }
 
+resource "google_compute_firewall" "monitoring" {
+  count = local.is_monitored ? 1 : 0
+
+  name                    = "${var.name}-monitoring"
+  network                 = var.subnetwork.network
+  source_ranges           = var.monitoring_ranges
+  target_service_accounts = [google_service_account.nodes.email]
+
+  allow {
+    protocol = "tcp"
+    ports    = [local.ports.http]
+  }
+}
+
 # Google's Identity-Aware Proxy, through which gcloud logs in.
 resource "google_compute_firewall" "iap" {
   name                    = "${var.name}-iap"

@@ -79,11 +79,14 @@ resource "google_compute_instance" "node" {
     raudal-package-sha256 = local.package.sha256
     raudal-secret         = var.logins ? google_secret_manager_secret.node[each.key].name : "none"
     raudal-cluster-id     = terraform_data.cluster_id.output
+    raudal-state-bucket   = google_storage_bucket.state.name
   }
 
   lifecycle {
     # Another image would replace all machines at once.
     ignore_changes = [boot_disk[0].initialize_params[0].image]
+    # A new disk has the self_link of the one that it replaces, so the provider would see no change and not attach it.
+    replace_triggered_by = [google_compute_disk.data[each.key].disk_id]
   }
 
   # What the boot script asks for.
@@ -92,5 +95,6 @@ resource "google_compute_instance" "node" {
     google_dns_record_set.node,
     google_secret_manager_secret_iam_member.node,
     google_storage_bucket_iam_member.package,
+    google_storage_bucket_iam_member.state,
   ]
 }

@@ -3,6 +3,7 @@ locals {
   outside = local.is_outside ? join(",", [for id in local.brokers : "${google_compute_address.outside[id].address}:${local.ports.outside}"]) : null
   project = google_service_account.nodes.project
   gcloud  = "--method gcloud --project ${google_service_account.nodes.project} --instance ${var.name}-{id} --zone {rack} --iap"
+  ssh     = { for id, node in var.nodes : id => "gcloud compute ssh ${var.name}-${id} --project ${local.project} --zone ${node.zone} --tunnel-through-iap" }
 }
 
 output "bootstrap_servers" {
@@ -42,7 +43,11 @@ output "commands" {
       "kcli drill kill --restore ${local.gcloud}",
       "kcli cluster roll --upgrade 'sudo raudal-setup' ${local.gcloud}",
     ],
-    [for id in local.ids : "gcloud compute ssh ${var.name}-${id} --project ${local.project} --zone ${var.nodes[id].zone} --tunnel-through-iap"],
+    [for id in local.ids : local.ssh[id]],
+    flatten([for id in slice(local.brokers, 0, min(1, length(local.brokers))) : [
+      "# The console is at http://localhost:${local.ports.http} while this tunnel is open:",
+      "${local.ssh[id]} -- -N -L ${local.ports.http}:localhost:${local.ports.http}",
+    ]]),
     [""],
   ))
 }

@@ -104,6 +104,17 @@ variable "outside_ranges" {
   }
 }
 
+variable "monitoring_ranges" {
+  description = "Addresses that may reach /metrics and the console on port 9644, such as that of Prometheus"
+  type        = list(string)
+  default     = []
+
+  validation {
+    condition     = alltrue([for range in var.monitoring_ranges : can(cidrnetmask(range)) && !endswith(range, "/0")])
+    error_message = "Write an IPv4 range such as 10.0.0.7/32. The whole internet (/0) is refused."
+  }
+}
+
 variable "logins" {
   description = "Whether clients log in and nodes show certificates, with the files of kcli security init in Secret Manager"
   type        = bool
@@ -123,7 +134,7 @@ variable "protect" {
 }
 
 variable "labels" {
-  description = "Further labels of machines, disks, secrets and the bucket"
+  description = "Further labels of machines, disks, secrets and buckets"
   type        = map(string)
   default     = {}
 }

@@ -5,7 +5,7 @@ mock_provider "google" {
     defaults = { address = "203.0.113.9" }
   }
   mock_resource "google_service_account" {
-    defaults = { email = "nodes@example.com", project = "my-project" }
+    defaults = { email = "nodes@example.com", member = "serviceAccount:nodes@example.com", project = "my-project" }
   }
 }
 
@@ -73,12 +73,29 @@ run "certificates_name_what_clients_on_the_internet_call" {
   }
 }
 
+run "only_monitoring_ranges_reach_the_metrics" {
+  variables {
+    monitoring_ranges = ["10.0.0.7/32"]
+    logins            = true
+  }
+  assert {
+    condition     = strcontains(google_compute_instance.node["1"].metadata.raudal-properties, "\nhttp.listeners=HTTP://127.0.0.1:9644,HTTPS://203.0.113.9:9644\n")
+    error_message = "Prometheus cannot authenticate, or the tunnel to the console has no listener."
+  }
+  assert {
+    condition = (google_compute_firewall.monitoring[0].source_ranges == toset(["10.0.0.7/32"]) &&
+    one(google_compute_firewall.monitoring[0].allow).ports == tolist(["9644"]))
+    error_message = "The firewall rule is not for Prometheus and port 9644 alone."
+  }
+}
+
 run "the_whole_internet_is_refused" {
   command = plan
   variables {
-    outside_ranges = ["0.0.0.0/0"]
+    outside_ranges    = ["0.0.0.0/0"]
+    monitoring_ranges = ["0.0.0.0/0"]
   }
-  expect_failures = [var.outside_ranges]
+  expect_failures = [var.outside_ranges, var.monitoring_ranges]
 }
 
 run "an_address_of_ipv6_is_refused" {

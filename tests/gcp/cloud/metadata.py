@@ -1,0 +1,18 @@
+"""The metadata server, which knows an instance by the address of the caller."""
+
+from .store import ApiError, Resource, Store
+
+
+def attributes(instance: Resource) -> dict[str, str]:
+    return {item["key"]: item["value"] for item in instance["metadata"]["items"]}
+
+
+def handle(store: Store, address: str, path: str) -> Resource | bytes:
+    for instance in store.collection("instances").values():
+        if instance["networkInterfaces"][0]["networkIP"] != address:
+            continue
+        if path == "instance/service-accounts/default/token":
+            return {"access_token": instance["serviceAccounts"][0]["email"], "token_type": "Bearer"}
+        if value := attributes(instance).get(path.removeprefix("instance/attributes/")):
+            return value.encode()
+    raise ApiError(404, f"{address} has no {path}")
