@@ -128,6 +128,14 @@ impl Node {
         std::fs::write(&self.config, text).map_err(|error| Error::file(&self.config, error))
     }
 
+    /// Reads the node's `server.properties`.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn read_config(&self) -> Result<String> {
+        std::fs::read_to_string(&self.config).map_err(|error| Error::file(&self.config, error))
+    }
+
     /// Formats the node's data directories, unless they are formatted.
     ///
     /// # Errors
@@ -226,6 +234,13 @@ impl Node {
         }
     }
 
+    /// Waits until its process is gone, if that is exiting. Until then the node neither serves nor can be started.
+    pub async fn wait_if_exiting(&self) {
+        if self.process.as_ref().is_some_and(Process::is_exiting) {
+            self.wait_for(Life::Gone, SIGNAL_PATIENCE).await;
+        }
+    }
+
     /// The node's ports that another program uses.
     #[must_use]
     pub fn taken_ports(&self) -> Vec<u16> {
@@ -250,8 +265,7 @@ impl Node {
             return Ok(());
         };
         let line = |node: &Self| format!("http.listeners={}", node.console().unwrap_or_default());
-        let text = std::fs::read_to_string(&self.config);
-        let text = text.map_err(|error| Error::file(&self.config, error))?;
+        let text = self.read_config()?;
         let former = line(self);
         let mut higher = (port..u16::MAX).filter(|it| !reserved.contains(it));
         self.http_port = higher.find(|it| !is_taken(*it)).or(self.http_port);

@@ -10,6 +10,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 const LOOK_EVERY: Duration = Duration::from_millis(10);
+/// `PF_EXITING` among the kernel's flags of a thread.
+const EXITING_FLAG: u64 = 0x4;
+/// SIGKILL in a mask of signals.
+const SIGKILL_BIT: u64 = 1 << 8;
 
 /// A process, identified by id and start time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +32,7 @@ pub enum Life {
     Up,
     /// It is stopped by a signal and can be continued.
     Paused,
-    /// It has ended, or its id belongs to another process.
+    /// All its threads have exited, so its ports and file locks are free; or its id belongs to another process.
     Gone,
 }
 
@@ -65,6 +69,19 @@ impl Process {
         }
     }
 
+    /// Whether the process was killed or is exiting, but may still hold its ports and file locks.
+    #[must_use]
+    pub fn is_exiting(&self) -> bool {
+        let facts = facts(self.pid).filter(|facts| facts.started == self.started);
+        facts.is_some_and(|facts| facts.is_exiting && facts.life != Life::Gone)
+    }
+
+    /// Waits until the process is gone, whatever its command line is. Returns `false` on a timeout.
+    pub async fn wait_for_exit(&self, timeout: Duration) -> bool {
+        // Every command line contains the empty path.
+        self.wait_for(Life::Gone, Path::new(""), timeout).await
+    }
+
     /// Sends a signal to the process, if it still is the one that was started with this config file.
     ///
     /// # Errors
@@ -93,6 +110,7 @@ impl Process {
 struct Facts {
     started: String,
     life: Life,
+    is_exiting: bool,
     command: String,
 }
 
@@ -110,29 +128,60 @@ fn facts(pid: i32) -> Option<Facts> {
     let read = |name: &str| std::fs::read(format!("/proc/{pid}/{name}")).ok();
     let stat = String::from_utf8_lossy(&read("stat")?).into_owned();
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let (life, ticks) = of_stat(&stat)?;
+    let stat = Stat::parse(&stat)?;
+    let status = String::from_utf8_lossy(&read("status")?).into_owned();
     Some(Facts {
-        started: format!("{ticks}@{}", boot.trim()),
-        life,
+        started: format!("{}@{}", stat.start_ticks, boot.trim()),
+        life: stat.life,
+        is_exiting: stat.is_exiting || has_pending_kill(&status),
         command: String::from_utf8_lossy(&read("cmdline")?).replace('\0', " "),
     })
 }
 
-/// State and start time from /proc/PID/stat. The second field, the name, may contain blanks and brackets.
+/// The fields of /proc/PID/stat that identify a process and give its state.
+#[derive(Debug, PartialEq, Eq)]
+struct Stat {
+    life: Life,
+    is_exiting: bool,
+    start_ticks: u64,
+}
+
 #[cfg_attr(
     not(target_os = "linux"),
     allow(dead_code, reason = "only Linux has /proc")
 )]
-fn of_stat(stat: &str) -> Option<(Life, u64)> {
-    let (_, rest) = stat.rsplit_once(')')?;
-    let mut fields = rest.split_ascii_whitespace();
-    let life = match fields.next()? {
-        "Z" | "X" | "x" => Life::Gone,
-        "T" | "t" => Life::Paused,
-        _ => Life::Up,
-    };
-    // The state is field 3, the start time is field 22.
-    Some((life, fields.nth(18)?.parse().ok()?))
+impl Stat {
+    fn parse(stat: &str) -> Option<Self> {
+        // The second field, the name, may contain blanks and brackets.
+        let (_, rest) = stat.rsplit_once(')')?;
+        let fields: Vec<&str> = rest.split_ascii_whitespace().collect();
+        // Fields are numbered as in proc(5).
+        let number = |field: usize| fields.get(field - 3)?.parse::<u64>().ok();
+        let (flags, thread_count, start_ticks) = (number(9)?, number(20)?, number(22)?);
+        let life = match *fields.first()? {
+            // The state is that of the main thread, which can be a zombie while other threads are still exiting. The
+            // kernel closes the sockets and files of a process only with its last thread.
+            "Z" | "X" | "x" if thread_count <= 1 => Life::Gone,
+            "T" | "t" => Life::Paused,
+            _ => Life::Up,
+        };
+        Some(Self {
+            life,
+            is_exiting: flags & EXITING_FLAG != 0,
+            start_ticks,
+        })
+    }
+}
+
+/// Whether /proc/PID/status shows a SIGKILL. On a busy machine the process may not have been scheduled since.
+#[cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, reason = "only Linux has /proc")
+)]
+fn has_pending_kill(status: &str) -> bool {
+    let mask = status.lines().find_map(|line| line.strip_prefix("ShdPnd:"));
+    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    mask.is_some_and(|mask| mask & SIGKILL_BIT != 0)
 }
 
 #[cfg(not(target_os = "linux"))]
@@ -153,6 +202,7 @@ fn facts(pid: i32) -> Option<Facts> {
     Some(Facts {
         started: ask("lstart=")?,
         life,
+        is_exiting: false,
         command: ask("command=")?,
     })
 }
@@ -164,9 +214,74 @@ mod tests {
     #[test]
     fn state_and_start_time_are_found_behind_any_name() {
         let stat = "42 (a) b (c) T 1 42 42 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 98765 1 1 1";
-        assert_eq!(of_stat(stat), Some((Life::Paused, 98_765)));
-        assert_eq!(of_stat("42 (x"), None);
-        assert_eq!(of_stat("42 (x) S 1"), None);
+        let expected = Stat {
+            life: Life::Paused,
+            is_exiting: false,
+            start_ticks: 98_765,
+        };
+        assert_eq!(Stat::parse(stat), Some(expected));
+        assert_eq!(Stat::parse("42 (x"), None);
+        assert_eq!(Stat::parse("42 (x) S 1"), None);
+    }
+
+    /// The main thread exits at once. The other thread keeps the process's files open until its input ends.
+    #[cfg(target_os = "linux")]
+    const LINGERING_THREAD: &str = "
+        #include <pthread.h>
+        #include <stdio.h>
+        static void *linger(void *unused) { getchar(); return unused; }
+        int main(void) { pthread_t thread; pthread_create(&thread, 0, linger, 0); pthread_exit(0); }
+    ";
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_process_is_not_gone_until_its_last_thread_has_released_its_port() {
+        use std::net::TcpListener;
+        use std::process::{Command, Stdio};
+
+        let dir = tempfile::tempdir().expect("a folder");
+        let (source, program) = (dir.path().join("linger.c"), dir.path().join("linger"));
+        std::fs::write(&source, LINGERING_THREAD).expect("written");
+        let mut compiler = Command::new("cc");
+        compiler.args(["-pthread", "-o"]).args([&program, &source]);
+        assert!(compiler.status().expect("a C compiler").success());
+        let port = crate::ports::Port::reserve();
+        let listener = TcpListener::bind(port.address()).expect("a reserved port");
+        let mut child = Command::new(&program)
+            .stdin(Stdio::piped())
+            .stdout(std::os::fd::OwnedFd::from(listener))
+            .spawn()
+            .expect("it starts");
+        let process = Process::identify(child.id()).expect("it runs");
+        let stat = format!("/proc/{}/stat", child.id());
+        let read_stat = || std::fs::read_to_string(&stat).expect("it is not reaped");
+        while !read_stat().contains(") Z ") {
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        assert!(TcpListener::bind(port.address()).is_err());
+        assert_eq!(process.life(&program), Life::Up);
+        assert!(process.is_exiting());
+
+        drop(child.stdin.take());
+        assert!(process.wait_for_exit(Duration::from_mins(1)).await);
+        TcpListener::bind(port.address()).expect("the port is free");
+        assert!(!process.is_exiting());
+        child.wait().expect("it has exited");
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn a_killed_process_is_exiting_or_gone_before_it_is_scheduled_again() {
+        for _ in 0..20 {
+            let child = std::process::Command::new("sleep").arg("60").spawn();
+            let mut child = child.expect("it is on every machine");
+            let process = Process::identify(child.id()).expect("it runs");
+            let was_exiting = process.is_exiting();
+            child.kill().expect("it runs");
+            let is_noticed = process.is_exiting() || process.life(Path::new("60")) == Life::Gone;
+            child.wait().expect("it exits");
+            assert!(!was_exiting && is_noticed);
+        }
     }
 
     #[test]

@@ -240,6 +240,7 @@ impl SavedCluster {
     /// It cannot be started or does not go on.
     pub async fn restore(&mut self, id: i32) -> Result<()> {
         let node = self.node(id)?;
+        node.wait_if_exiting().await;
         match node.life() {
             Life::Paused => node.send(Signal::CONT).await,
             Life::Up => Ok(()),
@@ -250,13 +251,12 @@ impl SavedCluster {
     /// Sends SIGTERM to several nodes at once, and waits until all have ended.
     ///
     /// # Errors
-    /// One is down already, or does not end in time.
+    /// A signal cannot be sent, or a node does not end in time.
     pub async fn stop(&self, nodes: &[&Node], patience: Duration) -> Result<()> {
         for node in nodes {
-            if node.life() == Life::Paused {
-                node.send(Signal::CONT).await?;
-            }
-            node.send(Signal::TERM).await?;
+            ignore_down(node.signal(Signal::TERM))?;
+            // A paused process handles SIGTERM only after it is resumed.
+            ignore_down(node.signal(Signal::CONT))?;
         }
         for node in nodes {
             if !node.wait_for(Life::Gone, patience).await {
@@ -269,16 +269,34 @@ impl SavedCluster {
         Ok(())
     }
 
+    /// Stops all nodes that are not down. Brokers stop before the voters, because they need the quorum to shut down.
+    ///
+    /// # Errors
+    /// A signal cannot be sent, or a node does not end in time.
+    pub async fn stop_all(&self, timeout: Duration) -> Result<()> {
+        let (voters, others): (Vec<&Node>, Vec<&Node>) =
+            self.nodes.iter().partition(|node| node.role.is_voter());
+        self.stop(&others, timeout).await?;
+        self.stop(&voters, timeout).await
+    }
+
+    /// Kills all nodes that are not down, and waits until they are gone.
+    ///
+    /// # Errors
+    /// A process does not end.
+    pub async fn kill_all(&self) -> Result<()> {
+        for node in &self.nodes {
+            ignore_down(node.send(Signal::KILL).await)?;
+        }
+        Ok(())
+    }
+
     /// Kills all nodes and deletes everything that was written for them and by them.
     ///
     /// # Errors
     /// A process does not end, or a file cannot be deleted.
     pub async fn wipe(&self) -> Result<()> {
-        for node in &self.nodes {
-            if node.life() != Life::Gone {
-                node.send(Signal::KILL).await?;
-            }
-        }
+        self.kill_all().await?;
         // Deletes only these files: the folder may have existed before.
         for node in &self.nodes {
             let folder = Self::home(&self.dir, node.id);
@@ -289,7 +307,9 @@ impl SavedCluster {
                 _ => {}
             }
         }
-        for file in self.admin.iter().chain(&self.files) {
+        // The state file is missing if formatting has failed.
+        let state = self.dir.join(FILE);
+        for file in self.admin.iter().chain(&self.files).chain([&state]) {
             match RealDisk.remove(file) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                     return Err(Error::file(file, error));
@@ -297,13 +317,18 @@ impl SavedCluster {
                 _ => {}
             }
         }
-        let file = self.dir.join(FILE);
-        let removed = RealDisk.remove(&file);
-        removed.map_err(|error| Error::file(file, error))?;
         drop(RealDisk.remove(&self.dir.join(LOCK)));
         // Fails if the folder contains other files, and then it stays.
         drop(std::fs::remove_dir(&self.dir));
         Ok(())
+    }
+}
+
+/// A node that is to be stopped may exit by itself at any moment, so finding it down is no error.
+fn ignore_down<T>(result: Result<T>) -> Result<()> {
+    match result {
+        Ok(_) | Err(Error::Down { .. }) => Ok(()),
+        Err(error) => Err(error),
     }
 }
 
@@ -337,6 +362,15 @@ mod tests {
         assert_eq!(found.node(1).expect("there").life(), Life::Gone);
         let refused = found.node(7).expect_err("not there");
         assert_eq!(refused.to_string(), "there is no node 7; there are 1");
+    }
+
+    #[tokio::test]
+    async fn a_node_that_has_exited_meanwhile_counts_as_stopped() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let cluster = cluster(dir.path());
+        let node = cluster.node(1).expect("there");
+        let stopped = cluster.stop(&[node], Duration::ZERO).await;
+        stopped.expect("stopped");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use lab::cluster::{Error, Life, Node};
+use lab::cluster::{Error, Life};
 use rustix::process::Signal;
 
 use super::place::Place;
@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::failure::Result;
 
 /// How long a node may take to stop without `--timeout`.
-const STOP_PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(60);
 /// How long a signal that asks a node to end may take before that is remarked.
 const SIGNAL_PATIENCE: Duration = Duration::from_secs(10);
 
@@ -88,25 +88,16 @@ pub(super) async fn resume(one: &OneNode, context: &Context) -> Result {
     show::print(&cluster, context)
 }
 
-/// `kcli dev stop`: brokers stop before the controllers, which they tell that they leave.
+/// `kcli dev stop`.
 pub(super) async fn stop(stop: &Stop, context: &Context) -> Result {
     let cluster = stop.place.find()?;
     let patience = context.timeout_given.unwrap_or(STOP_PATIENCE);
-    let chosen: Vec<&Node> = match stop.node {
-        Some(id) => match cluster.node(id)? {
-            node if node.life() == Life::Gone => return Err(Error::Down { node: id }.into()),
-            node => vec![node],
-        },
-        None => {
-            let all = cluster.nodes.iter();
-            all.filter(|node| node.life() != Life::Gone).collect()
-        }
-    };
-    if !context.is_dry_run {
-        let (voters, others): (Vec<&Node>, Vec<&Node>) =
-            chosen.into_iter().partition(|node| node.role.is_voter());
-        cluster.stop(&others, patience).await?;
-        cluster.stop(&voters, patience).await?;
+    let chosen = stop.node.map(|id| cluster.node(id)).transpose()?;
+    match chosen {
+        Some(node) if node.life() == Life::Gone => return Err(Error::Down { node: node.id }.into()),
+        _ if context.is_dry_run => {}
+        Some(node) => cluster.stop(&[node], patience).await?,
+        None => cluster.stop_all(patience).await?,
     }
     show::print(&cluster, context)
 }
@@ -118,10 +109,8 @@ pub(super) async fn restart(restart: &Restart, context: &Context) -> Result {
     if context.is_dry_run {
         return show::print(&cluster, context);
     }
-    if node.life() != Life::Gone {
-        let patience = context.timeout_given.unwrap_or(STOP_PATIENCE);
-        cluster.stop(&[node], patience).await?;
-    }
+    let patience = context.timeout_given.unwrap_or(STOP_PATIENCE);
+    cluster.stop(&[node], patience).await?;
     cluster.start(restart.node.node)?;
     let is_whole = cluster.nodes.iter().all(|node| node.life() != Life::Gone);
     if !restart.no_wait && is_whole {
