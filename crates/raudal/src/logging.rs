@@ -1,5 +1,6 @@
 //! Log lines on standard error, as text or JSON, filtered by `RUST_LOG`.
 
+mod fingerprint;
 mod journal;
 mod rate_limit;
 mod writer;

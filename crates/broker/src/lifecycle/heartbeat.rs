@@ -174,7 +174,7 @@ pub(crate) async fn run(
             }
             Err(error) if is_final(&error) => return Err(BrokerError::Register(error)),
             Err(error) => {
-                warn!(%error, "no controller hears this broker");
+                warn!(%error, "heartbeat to the controller failed");
                 // A stream that is not there counts as broken: without a pause this would spin.
                 sleep(IMPATIENT_INTERVAL).await;
             }

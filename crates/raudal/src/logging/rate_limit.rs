@@ -4,27 +4,27 @@
 //! everything else. So each place in the code that logs warnings has a limit:
 //!
 //! ```text
-//!   the same line, values included     once a minute
+//!   the same line (see `fingerprint`)  once a minute
 //!   different lines                    a hundred at once, then ten a minute
 //!   lines left out                     are counted in the place's next line
 //! ```
 
 use std::collections::HashMap;
-use std::fmt::{self, Write as _};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tracing::callsite::Identifier;
-use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 use types::Clock;
 
-/// An identical line is logged again only after this time.
+use super::fingerprint::fingerprint;
+
+/// A line with the same fingerprint is logged again only after this time.
 const SAME_LINE: Duration = Duration::from_mins(1);
 /// Each logged line uses up this much of the time that its place has: ten lines a minute.
 const LINE_COST: Duration = Duration::from_secs(6);
@@ -43,7 +43,7 @@ pub(super) struct RateLimited<F> {
 /// A place in the code that logs warnings.
 #[derive(Debug, Default)]
 struct Place {
-    /// Hashes of the lines of the last minute, and when each was logged. The place's limit bounds their number.
+    /// Fingerprints of the lines of the last minute, and when each was logged. The place's limit bounds their number.
     written: HashMap<u64, Duration>,
     /// The time up to which the logged lines have used up the limit.
     used_until: Duration,
@@ -81,12 +81,11 @@ impl<F> RateLimited<F> {
         if *metadata.level() > Level::WARN {
             return Some(0);
         }
-        let mut values = Values(DefaultHasher::new());
-        event.record(&mut values);
+        let line = fingerprint(event);
         let now = self.clock.monotonic();
         let mut places = self.places.lock();
         let place = places.entry(metadata.callsite()).or_default();
-        place.admit(values.0.finish(), now)
+        place.admit(line, now)
     }
 }
 
@@ -122,24 +121,6 @@ fn with_count(line: &str, left_out_count: u64) -> String {
     match object {
         Some(fields) => format!("{fields},\"left_out\":{left_out_count}}}\n"),
         None => format!("{line} left_out={left_out_count}\n"),
-    }
-}
-
-/// A hash of an event's fields.
-struct Values(DefaultHasher);
-
-impl Visit for Values {
-    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        field.name().hash(&mut self.0);
-        // Hashing never fails. A value whose `Debug` fails counts with its name only.
-        let _printed = write!(self, "{value:?}");
-    }
-}
-
-impl fmt::Write for Values {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        self.0.write(text.as_bytes());
-        Ok(())
     }
 }
 
@@ -212,6 +193,42 @@ mod tests {
                 written[0].ends_with("client=\"a\" left_out=1"),
                 "{written:?}"
             );
+        });
+    }
+
+    #[test]
+    fn a_warning_is_the_same_when_only_a_measurement_in_it_changes() {
+        logged(|_clock, lines| {
+            for n in 1..50_u64 {
+                let waited = Duration::from_nanos(n.pow(6));
+                warn!(error = %format!("no response within {waited:?}: timeout"), "elapsed");
+                warn!(stall = ?waited, "elapsed, as a field");
+                warn!("no success within {n} ms");
+                warn!(error = format!("the disk has only {n} bytes free"), "size");
+                warn!("malformed batch at offset {n}: a log that ends at {n}");
+                warn!(count = n, waiting_count = n, offset = n, "counters");
+                warn!(peer = %format!("10.0.0.1:{n}"), "source port");
+                warn!(peer = %format!("[fd00::1]:{n}"), "source port");
+            }
+            let written = lines.take();
+            assert_eq!(written.len(), 8, "{written:#?}");
+        });
+    }
+
+    #[test]
+    fn warnings_about_different_things_are_all_written() {
+        logged(|_clock, lines| {
+            for n in 1..=3 {
+                warn!(broker = n, "fenced");
+                warn!(partition = %format!("offset-{n}"), "offline");
+                warn!("broker {n} is not among the live brokers");
+                warn!("log.dirs: /mnt/{n}s: no such folder");
+                warn!("no broker answered at 127.0.0.1:909{n}");
+                warn!(peer = %format!("10.0.0.{n}:50000"), "refused");
+                warn!(peer = %format!("fd00::{n}"), "refused");
+            }
+            let written = lines.take();
+            assert_eq!(written.len(), 21, "{written:#?}");
         });
     }
 
