@@ -8,8 +8,8 @@ use lab::ports::Port;
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// Controllers' listeners lie a hundred above the brokers' ports, and the brokers' own another hundred above.
-const ROWS_APART: u16 = 100;
+/// `kcli dev` puts each kind of listener at a multiple of this above the base port, up to the registries at 350.
+const ROWS_APART: u16 = 50;
 
 /// The server's binary, if there is one.
 pub(crate) fn binary() -> Option<PathBuf> {
@@ -20,8 +20,7 @@ pub(crate) fn binary() -> Option<PathBuf> {
 /// A place for a cluster, and kcli that knows it.
 pub(crate) struct Cluster {
     dir: TempDir,
-    /// The brokers' for clients, then the controllers', then the brokers' own. One more in each row, for a
-    /// controller apart.
+    /// One row for each kind of listener, with two ports for each broker: a registry and a REST proxy share a row.
     ports: Vec<Port>,
     count: u16,
 }
@@ -38,7 +37,7 @@ impl Cluster {
     pub(crate) fn new(count: u16) -> Self {
         Self {
             dir: tempfile::tempdir().expect("a folder"),
-            ports: Port::reserve_rows(4, count + 1, ROWS_APART),
+            ports: Port::reserve_rows(8, 2 * count, ROWS_APART),
             count,
         }
     }

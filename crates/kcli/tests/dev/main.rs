@@ -7,6 +7,7 @@ mod cluster;
 mod events;
 mod fields;
 mod mirror;
+mod options;
 #[path = "../promises/mod.rs"]
 mod promises;
 mod scenarios;

@@ -9,7 +9,7 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{events, fields, mirror, transactions};
+use crate::{events, fields, mirror, options, transactions};
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -22,6 +22,14 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         taken_ports,
     ),
     ("nodes_die_and_come_back_one_by_one", lifecycle),
+    (
+        "new_options_are_applied_to_a_running_cluster_and_bad_ones_leave_it_intact",
+        options::change_a_running_cluster,
+    ),
+    (
+        "options_that_cannot_change_are_named_with_commands_that_work",
+        options::fixed_options,
+    ),
     (
         "a_cluster_goes_on_with_the_server_that_is_named",
         other_build,

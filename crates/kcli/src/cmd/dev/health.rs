@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::{Admin, Client};
-use lab::cluster::{Life, SavedCluster};
+use lab::cluster::{HOST, Life, SavedCluster};
 use tokio::time::Instant;
 
 use super::secure;
@@ -14,7 +14,7 @@ use crate::failure::{Failure, Result};
 /// How long the cluster may take to become healthy without `--timeout`.
 const PATIENCE: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// How long one check may take.
+/// How long the check of one broker may take.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
 /// Waits until the cluster is healthy.
@@ -24,15 +24,14 @@ const LOOK_MAX: Duration = Duration::from_secs(2);
 pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
     let until = Instant::now() + context.timeout_given.unwrap_or(PATIENCE);
     loop {
-        let missing = match tokio::time::timeout(LOOK_MAX, missing(cluster, context)).await {
-            Ok(Ok(None)) => return Ok(()),
-            Ok(Ok(Some(missing))) => missing,
-            Ok(Err(failure)) => failure.message,
-            Err(_elapsed) => "no answer".to_owned(),
-        };
+        let missing = missing(cluster, context).await;
+        let missing = missing.unwrap_or_else(|failure| Some(failure.message));
         if let Some(dead) = cluster.nodes.iter().find(|node| node.life() == Life::Gone) {
             return Err(dead.ended().into());
         }
+        let Some(missing) = missing else {
+            return Ok(());
+        };
         if Instant::now() >= until {
             let message = format!("the cluster is up but not ready: {missing}");
             return Err(Failure::new(Exit::Unreachable, message)
@@ -42,16 +41,27 @@ pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
     }
 }
 
-/// What is still missing, or `None` if the cluster is healthy.
+/// What is still missing, or `None` if the cluster is healthy. Every broker is asked, because after a restart the
+/// metadata of the others can still list a broker that has not come back.
 async fn missing(cluster: &SavedCluster, context: &Context) -> Result<Option<String>> {
-    let mut settings = context.settings.clone();
-    settings.set("bootstrap.servers", &cluster.bootstrap())?;
-    settings.client.api_timeout = LOOK_MAX;
-    settings.client.request_timeout = LOOK_MAX;
-    settings.client.connect_timeout = LOOK_MAX;
     let security = secure::security_of(cluster)?.unwrap_or_default();
-    let admin = Admin::new(Client::connect_with(settings.client, &security).await?);
     let brokers = cluster.nodes.iter().filter(|node| node.role.is_broker());
-    let brokers: Vec<i32> = brokers.map(|node| node.id).collect();
-    Ok(lab::cluster::missing(&admin, &brokers).await?)
+    let ids: Vec<i32> = brokers.clone().map(|node| node.id).collect();
+    for port in brokers.filter_map(|node| node.port) {
+        let mut settings = context.settings.clone();
+        settings.set("bootstrap.servers", &format!("{HOST}:{port}"))?;
+        settings.client.api_timeout = LOOK_MAX;
+        settings.client.request_timeout = LOOK_MAX;
+        settings.client.connect_timeout = LOOK_MAX;
+        let check = async {
+            let admin = Admin::new(Client::connect_with(settings.client, &security).await?);
+            lab::cluster::missing(&admin, &ids).await
+        };
+        match tokio::time::timeout(LOOK_MAX, check).await {
+            Ok(Ok(None)) => {}
+            Ok(missing) => return Ok(missing?),
+            Err(_elapsed) => return Ok(Some(format!("no response on port {port}"))),
+        }
+    }
+    Ok(None)
 }

@@ -91,6 +91,7 @@ pub(super) fn add_http_ports(nodes: &mut [Node], base_port: u16) {
 }
 
 /// Gives each broker a schema registry, a REST proxy or both: with Kafka's usual port 8081 and 8082, then ten more for each.
+/// A broker keeps the ones that it has.
 pub(super) fn add_services(
     nodes: &mut [Node],
     base_port: u16,
@@ -103,8 +104,8 @@ pub(super) fn add_services(
     };
     let brokers = nodes.iter_mut().filter(|node| node.role.is_broker());
     for (node, port) in brokers.zip((first..u16::MAX).step_by(step)) {
-        node.registry_port = has_registry.then_some(port);
-        node.rest_proxy_port = has_rest_proxy.then_some(port + 1);
+        node.registry_port = node.registry_port.or(has_registry.then_some(port));
+        node.rest_proxy_port = node.rest_proxy_port.or(has_rest_proxy.then_some(port + 1));
     }
 }
 

@@ -3,10 +3,13 @@
 //! The cluster itself is [`lab::cluster::SavedCluster`]; here are its options, and what is printed about it.
 
 mod binary;
+mod conflict;
 mod failures;
 mod health;
 mod layout;
+mod options;
 mod place;
+mod reconfigure;
 mod secure;
 mod show;
 mod start;
@@ -24,7 +27,7 @@ pub(crate) use secure::{login_for, login_hint};
 /// Verbs on it.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Start a cluster, or those of its nodes that are down
+    /// Start a cluster or its stopped nodes, or change its options
     Start(start::Start),
     /// Which nodes are up? Exit code 10 if a node is down
     Status(Place),

@@ -7,7 +7,7 @@ use config::Properties;
 use lab::cluster::{HOST, Life, Node, SavedCluster};
 
 use super::place::Place;
-use crate::cmd::security::{BrokerPorts, Member, Shared, write_all};
+use crate::cmd::security::{BrokerPorts, Member, Shared, is_reserved_key, write_all};
 use crate::failure::{Failure, Result};
 use crate::text_file::{self, NotUnicode};
 
@@ -35,6 +35,15 @@ pub(super) fn write(cluster: &mut SavedCluster, extra: &[(String, String)]) -> R
     cluster.admin = Some(shared.admin);
     cluster.files = vec![shared.issuer, shared.key];
     Ok(())
+}
+
+/// Whether the key is one of the settings that `--secure` generates for these nodes. The HTTP listeners are not.
+pub(super) fn is_security_key(nodes: &[Node], key: &str) -> bool {
+    let without_http = |node| Member {
+        http: Vec::new(),
+        ..member(node)
+    };
+    is_reserved_key(&nodes.iter().map(without_http).collect::<Vec<_>>(), key)
 }
 
 fn member(node: &Node) -> Member {

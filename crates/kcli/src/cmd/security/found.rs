@@ -82,6 +82,19 @@ pub(crate) fn write_all(
     Ok(written)
 }
 
+/// Whether the generated settings of these nodes contain the key, so that [`write_all`] rejects it as a further key.
+pub(crate) fn is_reserved_key(members: &[Member], key: &str) -> bool {
+    let plan = Plan {
+        members,
+        password: "",
+        token_secret: "",
+    };
+    let extra = [(key.to_owned(), String::new())];
+    members
+        .iter()
+        .any(|node| with(&plan.node(node), &extra).is_err())
+}
+
 fn new_password() -> String {
     let letters = rand::rng().sample_iter(Alphanumeric).take(PASSWORD_LETTERS);
     letters.map(char::from).collect()

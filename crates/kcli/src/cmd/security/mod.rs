@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::failure::Result;
 
 pub(crate) use files::{BrokerPorts, Member};
-pub(crate) use found::{Shared, write_all};
+pub(crate) use found::{Shared, is_reserved_key, write_all};
 
 /// Verbs on the files of a locked cluster.
 #[derive(Debug, Subcommand)]

@@ -1,0 +1,128 @@
+//! The options that describe a dev cluster.
+
+use std::path::Path;
+
+use clap::Args;
+use lab::cluster::{Node, SavedCluster};
+
+use super::layout::{add_http_ports, add_services, plan};
+use super::secure;
+use crate::failure::Result;
+use crate::topics::config_value;
+
+const BROKERS_DEFAULT: u8 = 3;
+
+/// The options of `kcli dev start` that describe the cluster.
+#[derive(Debug, Clone, Args)]
+pub(super) struct ClusterOptions {
+    /// Number of brokers [default: 3]
+    #[arg(long, value_name = "N")]
+    pub(super) brokers: Option<u8>,
+    /// Number of dedicated controllers; without this option the brokers are also the controllers
+    #[arg(long, value_name = "N")]
+    pub(super) controllers: Option<u8>,
+    /// Port of the first broker; the other brokers follow, and controller listeners are 100 higher [default: 9092]
+    #[arg(long, value_name = "PORT")]
+    pub(super) base_port: Option<u16>,
+    /// Set a key of server.properties on all nodes; may be repeated. An existing cluster is restarted with it
+    #[arg(short = 'c', long = "config", value_name = "KEY=VALUE", value_parser = config_value)]
+    pub(super) configs: Vec<(String, String)>,
+    /// Enable TLS, SASL and ACLs, as `kcli security init` does; only for a new cluster
+    #[arg(long)]
+    pub(super) secure: bool,
+    /// Enable the schema registry on each broker, the first on port 8081. An existing cluster is restarted with it
+    #[arg(long)]
+    pub(super) registry: bool,
+    /// Enable the REST proxy on each broker, the first on port 8082. An existing cluster is restarted with it
+    #[arg(long)]
+    pub(super) rest_proxy: bool,
+}
+
+impl ClusterOptions {
+    /// The options that create a cluster like this one. Keys of `-c` are only in the nodes' files, and are not included.
+    pub(super) fn of(cluster: &SavedCluster) -> Self {
+        let count = |is_counted: fn(&Node) -> bool| {
+            let nodes = cluster.nodes.iter().filter(|node| is_counted(node));
+            u8::try_from(nodes.count()).unwrap_or(u8::MAX)
+        };
+        let has_combined = count(|node| node.role.is_broker() && node.role.is_voter()) > 0;
+        Self {
+            brokers: Some(count(|node| node.role.is_broker())),
+            controllers: (!has_combined).then(|| count(|node| !node.role.is_broker())),
+            base_port: cluster.nodes.iter().filter_map(|node| node.port).min(),
+            configs: Vec::new(),
+            secure: cluster.admin.is_some(),
+            registry: count(|node| node.registry_port.is_some()) > 0,
+            rest_proxy: count(|node| node.rest_proxy_port.is_some()) > 0,
+        }
+    }
+
+    /// These options, completed with those of an existing cluster.
+    pub(super) fn or(&self, existing: &Self) -> Self {
+        Self {
+            brokers: self.brokers.or(existing.brokers),
+            controllers: self.controllers.or(existing.controllers),
+            base_port: self.base_port.or(existing.base_port),
+            configs: self.configs.clone(),
+            secure: self.secure || existing.secure,
+            registry: self.registry || existing.registry,
+            rest_proxy: self.rest_proxy || existing.rest_proxy,
+        }
+    }
+
+    /// The port of the first broker.
+    pub(super) fn first_port(&self) -> u16 {
+        self.base_port.unwrap_or(client::DEFAULT_PORT)
+    }
+
+    /// Whether `-c` sets this key.
+    pub(super) fn sets(&self, key: &str) -> bool {
+        self.configs.iter().any(|(given, _)| given == key)
+    }
+
+    /// Plans the nodes of a new cluster in this folder. Writes nothing.
+    pub(super) fn nodes(&self, dir: &Path) -> Result<Vec<Node>> {
+        let brokers = self.brokers.unwrap_or(BROKERS_DEFAULT);
+        let mut nodes = plan(brokers, self.controllers, self.first_port(), dir)?;
+        if self.secure {
+            secure::add_ports(&mut nodes)?;
+        }
+        if !self.sets("http.listeners") {
+            add_http_ports(&mut nodes, self.first_port());
+        }
+        add_services(
+            &mut nodes,
+            self.first_port(),
+            self.registry,
+            self.rest_proxy,
+        );
+        Ok(nodes)
+    }
+
+    /// The options as words of a command line, without those that have their default.
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let brokers = self.brokers.filter(|count| *count != BROKERS_DEFAULT);
+        let base_port = self.base_port.filter(|port| *port != client::DEFAULT_PORT);
+        let mut words = Vec::new();
+        for (name, value) in [
+            ("--brokers", brokers.map(u16::from)),
+            ("--controllers", self.controllers.map(u16::from)),
+            ("--base-port", base_port),
+        ] {
+            if let Some(value) = value {
+                words.extend([name.to_owned(), value.to_string()]);
+            }
+        }
+        for (name, is_set) in [
+            ("--secure", self.secure),
+            ("--registry", self.registry),
+            ("--rest-proxy", self.rest_proxy),
+        ] {
+            words.extend(is_set.then(|| name.to_owned()));
+        }
+        for (key, value) in &self.configs {
+            words.extend(["-c".to_owned(), format!("{key}={value}")]);
+        }
+        words
+    }
+}
