@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
@@ -100,7 +99,8 @@ impl Lesson {
         shell
             .current_dir(self.dir.path())
             .env("PATH", std::env::join_paths(path).expect("no colons"))
-            .env("KCLI_DEV_DIR", self.dev_dir());
+            .env("HOME", self.dir.path())
+            .env("KCLI_DEV_DIR", self.dir.path().join("dev"));
         // On its own port it would be found by itself.
         shell.env(
             "KCLI_BOOTSTRAP_SERVER",
@@ -112,24 +112,35 @@ impl Lesson {
         self.groups.push(running.group());
         running
     }
-
-    fn dev_dir(&self) -> PathBuf {
-        self.dir.path().join("dev")
-    }
 }
 
 impl Drop for Lesson {
     fn drop(&mut self) {
-        if self.dev_dir().is_dir() {
-            let mut wipe = Command::new(env!("CARGO_BIN_EXE_kcli"));
-            wipe.env("KCLI_DEV_DIR", self.dev_dir());
-            drop(wipe.args(["dev", "wipe", "--yes"]).output());
+        for entry in fs::read_dir(self.dir.path())
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
+            if entry.path().join("cluster.json").is_file() {
+                let mut wipe = Command::new(env!("CARGO_BIN_EXE_kcli"));
+                wipe.args(["dev", "wipe", "--yes", "--dir"]);
+                drop(wipe.arg(entry.path()).output());
+            }
         }
         for group in &self.groups {
             signal_group("-KILL", *group);
         }
     }
 }
+
+/// The base ports of the dev clusters that pages start.
+const BASE_PORTS: [&str; 3] = ["9092", "21092", "22092"];
+/// The ports of the nodes that the exercise on replicas starts by hand.
+const NODE_PORTS: [&str; 8] = [
+    "19091", "19092", "19191", "19192", "19193", "19641", "19642", "19643",
+];
+/// The first broker's console, schema registry and REST proxy, and how far above another base port `kcli dev` puts them.
+const SERVICE_PORTS: [(&str, u16); 3] = [("9644", 300), ("8081", 350), ("8082", 351)];
 
 /// The ports of the page and the free ones that stand for them.
 #[derive(Debug, Clone, Default)]
@@ -138,11 +149,14 @@ struct Ports(Arc<Mutex<BTreeMap<String, Vec<Port>>>>);
 impl Ports {
     /// A text of the page with ports that are free.
     fn in_test(&self, text: &str) -> String {
-        let is_port = |word: &str| {
-            let is_exercise = matches!(word, "19091" | "19092" | "19191" | "19192" | "19193");
-            is_exercise || word == "9092"
-        };
-        replaced(text, |word| is_port(word).then(|| self.free(word)))
+        replaced(text, |word| {
+            let port = match SERVICE_PORTS.iter().find(|(page, _)| *page == word) {
+                Some((_, above)) => self.free(BASE_PORTS[0]) + above,
+                None if BASE_PORTS.contains(&word) || NODE_PORTS.contains(&word) => self.free(word),
+                None => return None,
+            };
+            Some(port.to_string())
+        })
     }
 
     /// A line that was printed with the ports of the page.
@@ -152,13 +166,16 @@ impl Ports {
         replaced(text, |word| page_port(word).map(|(page, _)| page.clone()))
     }
 
-    fn free(&self, page: &str) -> String {
-        let mut ports = self.0.lock();
-        // `kcli dev start` takes three, and those up to three hundred above for controllers and consoles.
-        let count = if page == "9092" { 3 } else { 1 };
-        let reserve = || Port::reserve_rows(4, count, 100);
-        let port = &ports.entry(page.to_owned()).or_insert_with(reserve)[0];
-        port.to_string()
+    fn free(&self, page: &str) -> u16 {
+        let reserve = || {
+            if BASE_PORTS.contains(&page) {
+                // `kcli dev start` takes rows of up to six ports, at multiples of 50 up to 350 above the base port.
+                Port::reserve_rows(8, 6, 50)
+            } else {
+                vec![Port::reserve()]
+            }
+        };
+        self.0.lock().entry(page.to_owned()).or_insert_with(reserve)[0].number()
     }
 }
 

@@ -4,7 +4,10 @@
 //! Raudal is the binary of `RAUDAL_BIN`, or the one beside kcli; Kafka's tools and Kafka itself come
 //! from the folder of jars that `KAFKA_LIBS` names. What is not there is listed as ignored, with the
 //! reason. The Spanish pages must have the commands of the English ones, which are run.
+//!
+//! The first commands of the manual's pages are run, too: see [`first_commands`].
 
+mod first_commands;
 mod lesson;
 mod page;
 mod programs;
@@ -62,6 +65,7 @@ fn main() -> ExitCode {
             }
         }
     }
+    trials.extend(first_commands::trials(&programs));
     libtest_mimic::run(&arguments, trials).exit_code()
 }
 

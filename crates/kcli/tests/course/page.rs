@@ -79,6 +79,11 @@ impl Page {
         self.ways.keys().map(String::as_str)
     }
 
+    /// The blocks that precede the first variant.
+    pub(crate) fn common_blocks(self) -> Vec<Block> {
+        self.common
+    }
+
     /// All that is done that way.
     pub(crate) fn blocks(&self, way: &str) -> Vec<Block> {
         let own = self.ways.get(way).into_iter().flatten();

@@ -102,14 +102,15 @@ impl Programs {
         }
         let raudal = self.raudal.as_ref().expect("it was looked for").display();
         script(bin, "raudal", &format!("exec '{raudal}' \"$@\""));
-        // Its own port is one that is free.
+        // A cluster for which the page names no port gets a free one.
         let base_port = port("9092");
-        let start = format!("set -- \"$@\" --base-port {base_port} --raudal '{raudal}'");
-        script(
-            bin,
-            "kcli",
-            &format!("[ \"$1 $2\" = 'dev start' ] && {start}\n{kcli}"),
+        let start = format!(
+            "case \"$*\" in
+  'dev start'*--base-port*) set -- \"$@\" --raudal '{raudal}' ;;
+  'dev start'*) set -- \"$@\" --raudal '{raudal}' --base-port {base_port} ;;
+esac"
         );
+        script(bin, "kcli", &format!("{start}\n{kcli}"));
     }
 }
 
