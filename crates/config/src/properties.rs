@@ -86,14 +86,19 @@ impl Properties {
         Ok(properties)
     }
 
-    /// Sets a key from `key=value` on the command line.
+    /// Sets a key from `key=value` on the command line. An empty value removes a `zookeeper.*` key, which is refused
+    /// with any value in a file.
     ///
     /// # Errors
     /// The text has no `=`, or no key before it. The error is the text.
     pub fn set_override<'t>(&mut self, text: &'t str) -> Result<(), &'t str> {
         match text.split_once('=') {
             Some((key, value)) if !key.trim().is_empty() => {
-                self.set(key.trim(), value.trim());
+                let (key, value) = (key.trim(), value.trim());
+                self.set(key, value);
+                if key.starts_with("zookeeper.") && value.is_empty() {
+                    self.values.remove(key);
+                }
                 Ok(())
             }
             _ => Err(text),

@@ -237,7 +237,8 @@ impl Controller {
         self.quorum.stored_voters()
     }
 
-    /// Asks each configured controller once, and returns one that belongs to another cluster.
+    /// Asks each configured controller once, and returns one that belongs to another cluster. Only for a node that is
+    /// its cluster's only voter.
     pub async fn find_foreign_controller(&self) -> Option<ForeignController> {
         self.quorum.find_foreign_controller().await
     }

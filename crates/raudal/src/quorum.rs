@@ -46,6 +46,8 @@ pub(crate) struct Quorum {
     named: String,
     /// The controller's threads, unless it is the only voter. Dropped after the controller.
     runtime: Option<ControllerRuntime>,
+    /// Whether this controller has yet to get its vote in a restored cluster, which it does by itself.
+    joins_restored: bool,
     /// Work that waits for the quorum, and ends when the node does.
     waiting: JoinSet<()>,
 }
@@ -66,6 +68,7 @@ impl Quorum {
                 addresses: Vec::new(),
                 named: named(&config.quorum),
                 runtime: None,
+                joins_restored: false,
                 waiting: JoinSet::new(),
             });
         }
@@ -117,6 +120,7 @@ impl Quorum {
             addresses,
             named: named(&config.quorum),
             runtime,
+            joins_restored: voter.joins_restored,
             waiting,
         })
     }
@@ -127,6 +131,9 @@ impl Quorum {
     /// # Errors
     /// The configured voters belong to different clusters.
     pub(crate) async fn check_voters(&mut self, config: &Arc<ServerConfig>) -> Result<(), Failure> {
+        if self.joins_restored {
+            return Ok(());
+        }
         let controller = self.controller.as_ref();
         if let Some(controller) = controller.filter(|own| !own.stored_voters().is_empty()) {
             return voter_check::check_own_store(config, controller).await;

@@ -33,11 +33,11 @@ pub(crate) async fn check_own_store(
         && let Some(other) = controller.find_foreign_controller().await
     {
         return Err(Failure::Cluster(format!(
-            "{mismatch}, and controller {} belongs to another cluster, {}. Clients would see two clusters as one, so \
-             this node does not start; {}",
-            other.node_id,
-            other.cluster_id,
-            mismatch.remedy()
+            "{mismatch}, and controller {} belongs to another cluster (id {}). Clients would see two clusters as one, so \
+             this node does not start. To keep this node's data, stop the other controllers, start this node first, then \
+             start them with new, empty log.dirs, and run `kcli quorum add-voter ID` for each. To join the other \
+             cluster instead, give this node new, empty log.dirs",
+            other.node_id, other.cluster_id
         )));
     }
     warn(&mismatch);

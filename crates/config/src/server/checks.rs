@@ -103,10 +103,7 @@ impl Findings {
             None => name,
         };
         if name.starts_with("zookeeper.") {
-            // An empty value unsets the key, which is how `--override` takes it out of a file.
-            if !text.trim().is_empty() {
-                self.problems.push(no_zookeeper(name, text, properties));
-            }
+            self.problems.push(no_zookeeper(name, text, properties));
             return;
         }
         match crate::validate(Scope::Broker, judged, text) {

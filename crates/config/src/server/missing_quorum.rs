@@ -50,17 +50,14 @@ pub fn quorum_lines(properties: &Properties) -> String {
     } else {
         9093
     };
-    let ids = match id {
-        0 => [0, 1, 2],
-        1..=3 => [1, 2, 3],
-        _ => [id - 2, id - 1, id],
-    };
-    let voters = ids.map(|id| format!("{id}@HOST{id}:{port}"));
+    let voters = [1, 2, 3].map(|n| format!("ID{n}@HOST{n}:{port}"));
     let mut lines = vec![
         format!("{ROLES}=broker,controller"),
         format!("node.id={id}"),
         format!("{CONTROLLER_NAMES}=CONTROLLER"),
+        "# CONTROLLER has no authentication. `kcli security init` writes the files of a secured cluster.".to_owned(),
         format!("listeners={listeners},CONTROLLER://:{port}"),
+        "# The same on all nodes: the node.id and the address of each of the three.".to_owned(),
         format!("{VOTERS}={}", voters.join(",")),
     ];
     let protocols = "listener.security.protocol.map";
@@ -112,6 +109,12 @@ mod tests {
              listener.security.protocol.map=IN:PLAINTEXT,OUT:PLAINTEXT",
         ] {
             let lines = quorum_lines(&Properties::parse(text).expect("a properties file"));
+            let (_, own) = lines.split_once("node.id=").expect("an id");
+            let own = own.lines().next().expect("a value");
+            let lines = lines
+                .replace("ID1", own)
+                .replace("ID2", "8")
+                .replace("ID3", "9");
             let config = build(&format!("{text}{lines}"));
             assert!(matches!(config.quorum, Quorum::Voters(voters) if voters.len() == 3));
             assert_eq!(config.sign_of_several_brokers, None);

@@ -54,18 +54,20 @@ impl VoterMismatch {
         voting.count() * 2 <= ids.len()
     }
 
-    /// The two ways to resolve the difference.
+    /// How to resolve the difference. It never advises deleting data: a restore and a deliberate change of the voters
+    /// pass through the same states as nodes that ran alone.
     #[must_use]
     pub fn remedy(&self) -> String {
-        if self.stored.len() == 1 || self.is_critical() {
-            return "to keep this cluster's data, start the other controllers with empty data directories and run \
-                    `kcli quorum add-voter ID` for each; to join the other controllers' cluster instead, stop this \
-                    cluster's nodes and empty their data directories, which deletes their topics"
-                .to_owned();
+        let key = self.key();
+        if self.stored.len() > 1 && !self.is_critical() {
+            return format!(
+                "update {key} on every node, or change the quorum with `kcli quorum add-voter` and `remove-voter`"
+            );
         }
         format!(
-            "update {} on every node, or change the quorum with `kcli quorum add-voter` and `remove-voter`",
-            self.key()
+            "if the voters were changed on purpose, update {key}; during a restore, wait for the other controllers. \
+             If the nodes ran as separate clusters, keep one: start it first, then start the other nodes with new, \
+             empty log.dirs, and run `kcli quorum add-voter ID` for each"
         )
     }
 
@@ -144,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_possible_split_suggests_emptying_directories() {
+    fn only_a_possible_split_suggests_empty_directories() {
         let remedy = |stored| find(THREE, "", stored).expect("a mismatch").remedy();
         assert!(remedy(&[1]).contains("add-voter") && remedy(&[1]).contains("empty"));
         assert!(remedy(&[1, 2]).contains("add-voter") && !remedy(&[1, 2]).contains("empty"));

@@ -409,20 +409,27 @@ pub struct ForeignController {
     pub cluster_id: String,
 }
 
-/// Asks each of these controllers once, and returns one that belongs to another cluster.
+/// Asks each of these controllers once, and returns one that belongs to another cluster. Only for a node that is its
+/// cluster's only voter: any other leader is then of another cluster, even if `CLUSTER_ID` gave both the same id.
 pub(super) async fn find_foreign(local: &Local, ways: &[Connector]) -> Option<ForeignController> {
     let requests = ways.iter().map(|way| introduce(local, way, Wish::None));
     let responses = futures_util::future::join_all(requests).await;
     let mut responses = responses.iter().flatten();
-    responses.find_map(|response| foreign(local, response))
-}
-
-fn foreign(local: &Local, response: &wire::IntroduceResponse) -> Option<ForeignController> {
-    let own = local.cluster_id.get()?;
-    (!response.cluster_id.is_empty() && response.cluster_id != own).then(|| ForeignController {
+    let has_other_leader = |response: &wire::IntroduceResponse| {
+        response.has_leader
+            && ![NodeId::NONE, local.identity.node_id].contains(&NodeId(response.leader_id))
+    };
+    let found = responses
+        .find(|response| has_other_cluster_id(local, response) || has_other_leader(response));
+    found.map(|response| ForeignController {
         node_id: NodeId(response.node_id),
         cluster_id: response.cluster_id.clone(),
     })
+}
+
+fn has_other_cluster_id(local: &Local, response: &wire::IntroduceResponse) -> bool {
+    let own = local.cluster_id.get();
+    own.is_some_and(|own| !response.cluster_id.is_empty() && response.cluster_id != own)
 }
 
 /// `None` if no response arrives in time.
@@ -443,10 +450,10 @@ async fn introduce(local: &Local, way: &Connector, wish: Wish) -> Option<wire::I
 /// `None` for no answer, or one from another cluster or from this node itself.
 async fn ask(local: &Local, way: &Connector, wish: Wish) -> Option<Acquaintance> {
     let answer = introduce(local, way, wish).await?;
-    if let Some(other) = foreign(local, &answer) {
+    if has_other_cluster_id(local, &answer) {
         tracing::warn!(
-            cluster_id = other.cluster_id,
-            node = other.node_id.0,
+            cluster_id = answer.cluster_id,
+            node = answer.node_id,
             address = way.address(),
             "a controller belongs to another cluster and cannot vote in this one; empty the data directories of the \
              node whose data you do not need, or correct the configured address"
@@ -481,7 +488,10 @@ fn own_key(local: &Local) -> (NodeId, DirectoryId) {
 /// The disk of a member, as the node at the other end says itself.
 pub(super) async fn disk_of(local: &Local, id: u64, way: &Connector) -> Option<DirectoryId> {
     let answer = ask(local, way, Wish::None).await?;
-    let is_it = raft_id_of(answer.node_id) == Some(id);
+    // A leader that does not know this node leads another cluster with the same id.
+    let leader = answer.leader.as_ref().map(|(leader, _)| *leader);
+    let is_foreign = leader == Some(answer.node_id) && answer.known_as.is_none();
+    let is_it = raft_id_of(answer.node_id) == Some(id) && !is_foreign;
     (is_it && answer.directory_id != DirectoryId::ZERO).then_some(answer.directory_id)
 }
 

@@ -226,7 +226,8 @@ impl Quorum {
         &self.stored_voters
     }
 
-    /// Asks each configured controller once, and returns one that belongs to another cluster.
+    /// Asks each configured controller once, and returns one that belongs to another cluster. Only for a node that is
+    /// its cluster's only voter.
     pub(crate) async fn find_foreign_controller(&self) -> Option<ForeignController> {
         introduce::find_foreign(&self.local, &self.config.other_controllers()).await
     }

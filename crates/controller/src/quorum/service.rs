@@ -78,10 +78,25 @@ impl QuorumService {
             let message = format!("this is cluster {}", own.as_deref().unwrap_or_default());
             return Err(refused(ErrorCode::InconsistentClusterId, message));
         }
-        Ok(Caller {
-            id: u64::try_from(envelope.from_node_id).unwrap_or(u64::MAX),
-            knows_disk,
-        })
+        let id = u64::try_from(envelope.from_node_id).unwrap_or(u64::MAX);
+        if self.is_stranger_to_lone_voter(id) {
+            let message = "this is the only voter of another cluster with the same id".to_owned();
+            return Err(refused(ErrorCode::InconsistentClusterId, message));
+        }
+        Ok(Caller { id, knows_disk })
+    }
+
+    /// The only voter has every change of its membership, so a sender that it does not know has another history, even
+    /// with the same cluster id. Its entries would replace committed ones.
+    fn is_stranger_to_lone_voter(&self, sender: u64) -> bool {
+        let metrics = self.local.metrics();
+        let metrics = metrics.borrow();
+        let membership = metrics.membership_config.membership();
+        // A node with a new disk may be replaying the time when its former disk voted alone.
+        let own = membership.get_node(&self.local.id());
+        own.is_some_and(|own| own.directory_id == self.local.identity.directory_id)
+            && membership.voter_ids().eq([self.local.id()])
+            && membership.get_node(&sender).is_none()
     }
 
     /// openraft keeps every request that it is given, also of those who have gone away. So it gets none while it waits

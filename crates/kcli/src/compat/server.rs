@@ -92,22 +92,35 @@ fn broker_command(words: &[OsString]) -> Result<Command> {
     let Some(mut properties) = path.and_then(|path| read_properties(path).ok()) else {
         return Ok(command);
     };
-    let words: Vec<&str> = words.iter().filter_map(|word| word.to_str()).collect();
-    let separate = words
-        .windows(2)
-        .filter(|pair| pair[0] == "--override")
-        .map(|pair| pair[1]);
-    let joined = words
-        .iter()
-        .filter_map(|word| word.strip_prefix("--override="));
-    for (key, value) in separate
-        .chain(joined)
-        .filter_map(|text| text.split_once('='))
-    {
-        properties.set(key.trim(), value);
+    set_overrides(&mut properties, words);
+    if properties.get(zookeeper::CONNECT).is_none() {
+        return Ok(command);
     }
+    // The translation must see what the server will: variables override the file, and options override both.
+    let variables: Vec<(String, String)> = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect();
+    properties.set_environment(variables.iter().map(|(name, value)| (&**name, &**value)));
+    for name in ["KAFKA_CFG_ZOOKEEPER_CONNECT", "KAFKA_ZOOKEEPER_CONNECT"] {
+        if let Ok(connect) = std::env::var(name) {
+            properties.set(zookeeper::CONNECT, connect);
+            command.env_remove(name);
+        }
+    }
+    set_overrides(&mut properties, words);
     apply(&zookeeper::connect_broker(&properties)?, &mut command);
     Ok(command)
+}
+
+/// Applies the `--override` options. The server reports those that are malformed.
+fn set_overrides(properties: &mut Properties, words: &[OsString]) {
+    let words: Vec<&str> = words.iter().filter_map(|word| word.to_str()).collect();
+    for pair in words.windows(2) {
+        let separate = (pair[0] == "--override").then_some(pair[1]);
+        if let Some(text) = separate.or_else(|| pair[1].strip_prefix("--override=")) {
+            let _malformed = properties.set_override(text);
+        }
+    }
 }
 
 fn controller_command(words: &[OsString]) -> Result<Command> {

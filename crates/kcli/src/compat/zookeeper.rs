@@ -23,7 +23,8 @@ const CONTROLLER_ID: u16 = 2181;
 const DEFAULT_PORT: u16 = 2181;
 /// Files from before KRaft sometimes have a listener called CONTROLLER for `control.plane.listener.name`.
 const LISTENER: &str = "ZOOKEEPER";
-const CONNECT: &str = "zookeeper.connect";
+/// The key that names the controller.
+pub(super) const CONNECT: &str = "zookeeper.connect";
 /// Kafka's default of `zookeeper.session.timeout.ms`, which is also that of the connection timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(18);
 
@@ -189,8 +190,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, Translation)> {
         let reason = format!(
             "{key}: the controller that replaces ZooKeeper has neither TLS nor authentication"
         );
-        return Err(needs_kraft(reason, file)
-            .hint("`kcli security init` writes the files of a secured cluster"));
+        return Err(needs_kraft(reason, file));
     }
     let id = number::<i32>(file, "broker.id")?.or(number(file, "node.id")?);
     if id.is_none_or(|id| id < 0 || id == i32::from(CONTROLLER_ID)) {
@@ -230,6 +230,11 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, Translation)> {
         ignored.extend((key != CONNECT && !key.ends_with(".timeout.ms")).then_some(key));
     }
     translation.notes.extend(no_effect(&ignored));
+    translation.notes.extend(value(file, "zookeeper.session.timeout.ms").map(|_| {
+        "warning: zookeeper.session.timeout.ms does not decide when a broker is fenced; broker.session.timeout.ms in \
+         zookeeper.properties does"
+            .to_owned()
+    }));
     let shared = SHARED_KEYS.into_iter().filter(|key| is_changed(file, key));
     translation.notes.extend(shared.map(|key| {
         format!(

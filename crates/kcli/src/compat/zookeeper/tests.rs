@@ -60,7 +60,7 @@ fn both_files_describe_the_same_quorum() {
 
 #[test]
 fn a_file_whose_meaning_would_change_is_refused_by_key() {
-    let lines = "controller.quorum.voters=0@HOST0:9093";
+    let lines = "controller.quorum.voters=ID1@HOST1:9093";
     for (more, key, remedy) in [
         ("zookeeper.connect=a:2181,b:2181", CONNECT, lines),
         ("zookeeper.connect=a:2181/kafka", CONNECT, lines),

@@ -122,6 +122,47 @@ fn nodes_that_ran_alone_warn_or_refuse_and_become_one_cluster_as_the_message_say
 }
 
 #[test]
+fn a_lone_voter_keeps_its_log_beside_another_cluster_with_the_same_id() {
+    let nodes = Nodes::new(3);
+    let lone = &nodes.0[0];
+    let cluster_id = lone.run_alone();
+    let own_file =
+        std::fs::read_to_string(lone.dir.path().join("server.properties")).expect("written");
+    nodes.configure_static();
+    let others: Vec<Server> = std::thread::scope(|scope| {
+        let cluster_id = cluster_id.as_str().expect("a text");
+        let starts = [1, 2]
+            .map(|n| &nodes.0[n])
+            .map(|node| scope.spawn(|| node.start_with_cluster_id(cluster_id)));
+        starts.map(|start| start.join().expect("started")).into()
+    });
+    let (code, said) = lone.refusal(&[]);
+    assert_eq!(code, Some(6), "{said}");
+
+    // With a file that does not list them, the node serves, and the other leader's entries do not reach its log.
+    let listener = format!(
+        "process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n\
+         listeners=PLAINTEXT://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\n",
+        lone.ports.0, lone.ports.1
+    );
+    write(lone.dir.path(), &format!("{own_file}{listener}"));
+    let server = lone.start();
+    assert_eq!(
+        Client::connect(others[0].port()).create_topic("theirs", 1),
+        0
+    );
+    let client = Client::connect(server.port());
+    assert_eq!(client.create_topic("later", 1), 0);
+    assert_eq!(client.metadata("own", false).topics[0].error_code, 0);
+    assert_eq!(server.stop(), 0);
+
+    // Its disk was not put on the other cluster's record, so it can still join with an empty one.
+    lone.wipe();
+    nodes.configure_static();
+    lone.start();
+}
+
+#[test]
 fn a_node_that_waits_for_a_voter_of_another_cluster_says_so() {
     let nodes = Nodes::new(3);
     nodes.0[0].run_alone();
@@ -191,6 +232,7 @@ fn check_config_does_not_call_one_of_several_brokers_without_a_quorum_fine() {
     let dir = nodes.0[0].dir.path();
     for (text, code) in [
         ("broker.id=2", 0),
+        ("broker.id=1\nzookeeper.connect=", 3),
         ("broker.id=1\ndefault.replication.factor=3", 3),
         ("broker.id=1\nzookeeper.connect=localhost:2181", 3),
     ] {
@@ -198,7 +240,7 @@ fn check_config_does_not_call_one_of_several_brokers_without_a_quorum_fine() {
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         assert_eq!(output.status.code(), Some(code), "{said}");
         assert!(
-            said.contains("controller.quorum.voters=1@") && !said.contains("fine"),
+            said.contains("controller.quorum.voters=ID1@") && !said.contains("fine"),
             "{said}"
         );
     }
