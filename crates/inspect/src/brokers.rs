@@ -1,6 +1,6 @@
 //! What brokers have and lead, and whether they drain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -48,6 +48,13 @@ pub fn resource(id: i32) -> Resource {
         kind: ResourceKind::Broker,
         name: id.to_string(),
     }
+}
+
+/// `broker 2`, or `brokers 2, 3`.
+pub(crate) fn named(ids: &BTreeSet<i32>) -> String {
+    let noun = if ids.len() == 1 { "broker" } else { "brokers" };
+    let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
+    format!("{noun} {}", ids.join(", "))
 }
 
 /// How many partitions a broker leads.

@@ -13,8 +13,11 @@ use crate::{Look, State};
 pub struct Health {
     /// Whether there is no reason for concern. What is unknown is not healthy.
     pub is_healthy: bool,
-    /// Causes before their consequences.
+    /// Causes before their consequences. A topic has one reason, with the code of its worst partition; internal topics
+    /// come last.
     pub reasons: Vec<Reason>,
+    /// Findings that do not make the cluster unhealthy.
+    pub warnings: Vec<Reason>,
     troubles: Vec<String>,
     brokers_up: Vec<i32>,
     brokers_fenced: Vec<i32>,
@@ -61,7 +64,16 @@ impl Health {
     /// Judges a snapshot.
     #[must_use]
     pub fn of(look: &Look, now_ms: i64) -> Self {
-        let reasons = reasons::all(look, now_ms);
+        let (mut reasons, mut warnings) = (Vec::new(), Vec::new());
+        for (mismatch, brokers) in look.voter_mismatches().unwrap_or_default() {
+            let reason = Reason::of_voter_mismatch(&mismatch, &brokers);
+            if mismatch.is_critical() {
+                reasons.push(reason);
+            } else {
+                warnings.push(reason);
+            }
+        }
+        reasons.extend(reasons::summary(look, now_ms));
         let partitions = look.partitions();
         let count = |state| partitions.iter().filter(|(_, _, s)| *s == state).count();
         let is_out_of_sync = |topic: &str, p: &Partition| {
@@ -101,6 +113,7 @@ impl Health {
             is_healthy: reasons.is_empty(),
             troubles: reasons.iter().map(|it| it.message.clone()).collect(),
             reasons,
+            warnings,
             brokers_up: look.up(),
             brokers_fenced: look.fenced(),
             partitions: partitions.len(),
@@ -111,5 +124,77 @@ impl Health {
             missing_records: missing.collect(),
             bad_log_dirs: dirs.collect(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use client::admin::{QuorumDescription, QuorumReplica};
+    use config::server::Quorum;
+
+    use super::*;
+    use crate::testing;
+
+    const THREE: &str = "1@a:9093,2@b:9093,3@c:9093";
+
+    /// `configured` has `controller.quorum.voters` of brokers 1, 2 and so on.
+    fn look(configured: &[&str], stored: &[i32], leader_id: i32) -> Look {
+        let voter = |&node_id| QuorumReplica {
+            node_id,
+            directory_id: types::Uuid::ZERO,
+            log_end_offset: 0,
+            last_fetch_ms: 1,
+            last_caught_up_ms: 1,
+        };
+        let parse = |voters: &&str| Quorum::parse(voters, "").expect("valid");
+        Look {
+            quorum: Some(Ok(QuorumDescription {
+                leader_id,
+                leader_epoch: 1,
+                high_watermark: 0,
+                voters: stored.iter().map(voter).collect(),
+                observers: Vec::new(),
+                listeners: Vec::new(),
+            })),
+            quorum_configs: (1..).zip(configured.iter().map(parse)).collect(),
+            ..testing::look(&[], Vec::new())
+        }
+    }
+
+    fn findings(reasons: &[Reason]) -> Vec<(&str, &[i32])> {
+        reasons.iter().map(|r| (r.code, &*r.nodes)).collect()
+    }
+
+    #[test]
+    fn a_critical_voter_mismatch_is_unhealthy_but_does_not_block_restarts() {
+        let look = look(&[THREE, "1@a:9093", THREE], &[1], 1);
+        let health = Health::of(&look, 0);
+        assert!(!health.is_healthy);
+        assert_eq!(
+            findings(&health.reasons),
+            [("votersNoMajority", &[1, 3][..])]
+        );
+        assert!(health.reasons[0].remedy.is_some());
+        assert_eq!(reasons::all(&look, 0), []);
+    }
+
+    #[test]
+    fn any_other_voter_mismatch_is_a_warning() {
+        let health = Health::of(&look(&[THREE; 3], &[1, 2], 1), 0);
+        assert!(health.is_healthy && health.troubles.is_empty());
+        assert_eq!(
+            findings(&health.warnings),
+            [("votersDiffer", &[1, 2, 3][..])]
+        );
+    }
+
+    #[test]
+    fn voters_are_compared_only_if_both_sides_are_known() {
+        assert_eq!(
+            look(&[THREE], &[1, 2, 3], 1).voter_mismatches(),
+            Some(vec![])
+        );
+        assert_eq!(look(&[], &[1], 1).voter_mismatches(), None);
+        assert_eq!(look(&[THREE], &[1], -1).voter_mismatches(), None);
     }
 }

@@ -14,10 +14,14 @@ pub mod min_isr;
 pub mod missing;
 pub mod numbers;
 pub mod offsets;
+mod partition_faults;
+mod quorum_configs;
 pub mod reasons;
 pub mod schema_text;
 mod state;
 pub mod survey;
+#[cfg(test)]
+mod testing;
 pub mod timeline;
 pub mod topics;
 pub mod transactions;

@@ -1,19 +1,21 @@
 //! A snapshot of the whole cluster: brokers, quorum, partitions, disks. Each request has its own timeout, and a
 //! request without an answer is a finding itself: unknown does not count as healthy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{ClusterDescription, LogDir, QuorumDescription};
-use client::metadata::{Cluster, Partition};
+use client::metadata::{Cluster, Partition, Topic};
 use client::{Admin, Error};
+use config::server::{Quorum, VoterMismatch};
 use futures_util::future::{join, join_all, join3};
-use types::{ErrorCode, TopicPartition};
+use types::{ErrorCode, NodeId, TopicPartition};
 
 use crate::controllers::{self, Silent, Untold};
 use crate::missing::{self, Missing};
-use crate::{State, min_isr};
+use crate::topics::is_internal;
+use crate::{RAUDAL_VERSION, State, min_isr, quorum_configs};
 
 /// How long one broker or the quorum may take to answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
@@ -37,6 +39,8 @@ pub struct Look {
     pub log_dirs: BTreeMap<i32, Result<Vec<LogDir>, Untold>>,
     /// Records that replicas have lost.
     pub missing: Vec<Missing>,
+    /// The quorum settings by live broker. Empty for Apache Kafka, and if the user may not describe configs.
+    pub quorum_configs: BTreeMap<i32, Quorum>,
 }
 
 impl Look {
@@ -68,12 +72,20 @@ impl Look {
                 Err(error) => (BTreeMap::new(), Some(Err(Untold::from(error)))),
             }
         };
+        // Apache Kafka has no audit service, and its static quorum is always the configured one.
+        let of_raudal = async {
+            if !is_raudal(admin, within).await {
+                return (Vec::new(), BTreeMap::new());
+            }
+            let missing = missing::records(admin, &cluster, &topics, within);
+            join(missing, quorum_configs::of_brokers(admin, &cluster, within)).await
+        };
         let of_brokers = join3(
             min_isr::of_topics(admin, &names),
             log_dirs(admin, &cluster, within),
-            missing::records(admin, &cluster, &topics, within),
+            Box::pin(of_raudal),
         );
-        let ((min_isrs, log_dirs, missing), (adding, quorum)) =
+        let ((min_isrs, log_dirs, (missing, quorum_configs)), (adding, quorum)) =
             join(of_brokers, of_controllers).await;
         let is_undecided = match &quorum {
             None => false,
@@ -98,6 +110,7 @@ impl Look {
             quorum,
             log_dirs,
             missing,
+            quorum_configs,
         })
     }
 
@@ -121,11 +134,16 @@ impl Look {
         up.map(|broker| broker.broker.id).collect()
     }
 
-    /// All partitions in order, with their topic and state.
+    /// All topics by name, internal ones last, so that a report that names only a few begins with the user's.
+    pub fn ordered_topics(&self) -> Vec<&Topic> {
+        let mut topics: Vec<&Topic> = self.topics.topics.values().map(AsRef::as_ref).collect();
+        topics.sort_by_key(|topic| (is_internal(&topic.name), &topic.name));
+        topics
+    }
+
+    /// All partitions in the order of [`Look::ordered_topics`], with their topic and state.
     pub fn partitions(&self) -> Vec<(&str, &Partition, State)> {
-        let mut topics: Vec<_> = self.topics.topics.values().collect();
-        topics.sort_by(|a, b| a.name.cmp(&b.name));
-        let all = topics.into_iter().flat_map(|topic| {
+        let all = self.ordered_topics().into_iter().flat_map(|topic| {
             let min = self.min_isrs.get(&*topic.name).copied();
             topic.partitions.iter().map(move |partition| {
                 let expected = self.expected(&topic.name, partition);
@@ -147,6 +165,28 @@ impl Look {
         expected.copied().collect()
     }
 
+    /// The differences between configured and stored voters, each with the brokers that have it; critical ones first.
+    /// `None` if either side is unknown.
+    pub fn voter_mismatches(&self) -> Option<Vec<(VoterMismatch, BTreeSet<i32>)>> {
+        let quorum = self.quorum.as_ref()?.as_ref().ok()?;
+        if quorum.leader_id < 0 || self.quorum_configs.is_empty() {
+            return None;
+        }
+        let stored: Vec<NodeId> = quorum.voters.iter().map(|v| NodeId(v.node_id)).collect();
+        let mut found: Vec<(VoterMismatch, BTreeSet<i32>)> = Vec::new();
+        for (&id, configured) in &self.quorum_configs {
+            let Some(mismatch) = VoterMismatch::find(configured, &stored) else {
+                continue;
+            };
+            match found.iter_mut().find(|(known, _)| *known == mismatch) {
+                Some((_, brokers)) => _ = brokers.insert(id),
+                None => found.push((mismatch, BTreeSet::from([id]))),
+            }
+        }
+        found.sort_by_key(|(mismatch, _)| !mismatch.is_critical());
+        Some(found)
+    }
+
     /// Log directories that are offline or full: broker, directory, reason.
     pub fn bad_dirs(&self) -> Vec<(i32, &str, String)> {
         let mut bad = Vec::new();
@@ -162,6 +202,11 @@ impl Look {
         }
         bad
     }
+}
+
+async fn is_raudal(admin: &Admin, within: Duration) -> bool {
+    let versions = tokio::time::timeout(within, admin.api_versions(None)).await;
+    matches!(versions, Ok(Ok(versions)) if versions.supported_features.contains_key(RAUDAL_VERSION))
 }
 
 fn why(error: &Error) -> String {

@@ -8,7 +8,6 @@ use client::metadata::Cluster;
 use futures_util::future::join_all;
 use types::{Offset, TopicPartition};
 
-use crate::RAUDAL_VERSION;
 use crate::audit::audit_service;
 
 /// How long a broker may take to answer. Other checks report brokers that do not answer.
@@ -27,8 +26,8 @@ pub struct Missing {
     pub end_offset: Offset,
 }
 
-/// The missing records on all live brokers, in order of partition. Brokers of Apache Kafka are not asked, as they have
-/// no audit service. Where there is an authorizer, the others tell only those who may audit.
+/// The missing records on all live brokers, in order of partition. The brokers must be Raudal's. Where there is an
+/// authorizer, they respond only to users who may audit.
 pub(crate) async fn records(
     admin: &Admin,
     cluster: &ClusterDescription,
@@ -36,12 +35,6 @@ pub(crate) async fn records(
     within: Duration,
 ) -> Vec<Missing> {
     let within = within.min(ANSWER_WITHIN);
-    let versions = tokio::time::timeout(within, admin.api_versions(None)).await;
-    let is_raudal =
-        matches!(&versions, Ok(Ok(it)) if it.supported_features.contains_key(RAUDAL_VERSION));
-    if !is_raudal {
-        return Vec::new();
-    }
     let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
     let asked = up.map(|broker| async {
         let broker = &broker.broker;

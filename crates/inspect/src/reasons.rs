@@ -1,24 +1,36 @@
 //! Why a cluster is unhealthy, derived from a snapshot. Sends no requests.
 
+use std::collections::BTreeSet;
+
 use client::admin::QuorumDescription;
-use client::metadata::Partition;
+use config::server::VoterMismatch;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::controllers::{LOSS, REMEDY};
 use crate::missing::Missing;
-use crate::{Look, State};
+use crate::partition_faults::{self, PartitionFault};
+use crate::topics::is_internal;
+use crate::{Look, brokers};
 
 /// A voter that has fetched nothing for this long does not keep up.
 const VOTER_LAG_MS: i64 = 10_000;
+/// A summary names this many of the user's topics, and counts the others.
+const NAMED_TOPICS_MAX: usize = 20;
+/// This many replicas with missing records are named, and the others are counted.
+const NAMED_REPLICAS_MAX: usize = 10;
 
-/// A reason why the cluster is unhealthy.
+/// A reason why the cluster is unhealthy, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Reason {
     /// A fixed code, for programs.
     pub code: &'static str,
     /// A sentence, for people.
     pub message: String,
+    /// What to do, where the message does not say it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub remedy: Option<String>,
     /// The nodes that are to blame, if that is known.
     #[serde(skip)]
     pub nodes: Vec<i32>,
@@ -29,7 +41,25 @@ impl Reason {
         Self {
             code,
             message: message.into(),
+            remedy: None,
             nodes: Vec::new(),
+        }
+    }
+
+    /// The reason or warning for brokers whose configured voters differ from the stored ones.
+    pub fn of_voter_mismatch(mismatch: &VoterMismatch, ids: &BTreeSet<i32>) -> Self {
+        let (code, risk) = if mismatch.is_critical() {
+            (
+                "votersNoMajority",
+                "; the other listed nodes may form a separate cluster",
+            )
+        } else {
+            ("votersDiffer", "")
+        };
+        let message = format!("{}: {mismatch}{risk}", brokers::named(ids));
+        Self {
+            remedy: Some(mismatch.remedy()),
+            ..Self::new(code, message).blames(ids.iter().copied())
         }
     }
 
@@ -44,8 +74,43 @@ impl Reason {
     }
 }
 
-/// All reasons: causes before their consequences.
+/// The reasons of all nodes, then one for each faulty partition. Commands that restart nodes use these, because they
+/// need to know which node each fault is due to. Voter mismatches are left out: a restart is how a corrected
+/// configuration takes effect.
 pub fn all(look: &Look, now_ms: i64) -> Vec<Reason> {
+    let mut reasons = of_nodes(look, now_ms);
+    let topics = partition_faults::by_topic(look);
+    let partitions = topics.iter().flat_map(|faults| faults.chunks(1));
+    reasons.extend(partitions.map(of_partitions));
+    reasons
+}
+
+/// As [`all`], with one reason for each topic: the user's topics first, internal ones last.
+pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
+    let mut reasons = of_nodes(look, now_ms);
+    let topics = partition_faults::by_topic(look);
+    let user_count = topics.partition_point(|faults| !is_internal(faults[0].topic));
+    let (of_users, internal) = topics.split_at(user_count);
+    let (named, others) = of_users.split_at(user_count.min(NAMED_TOPICS_MAX));
+    reasons.extend(named.iter().map(|faults| of_partitions(faults)));
+    for alike in others.chunk_by(|a, b| a[0].kind == b[0].kind) {
+        let kind = alike[0][0].kind;
+        let message = kind.describe_more_topics(alike.len());
+        let brokers = partition_faults::brokers(alike.iter().flatten());
+        reasons.push(Reason::new(kind.code(), message).blames(brokers));
+    }
+    reasons.extend(internal.iter().map(|faults| of_partitions(faults)));
+    reasons
+}
+
+/// One reason for faulty partitions of one topic. It has the code of the first fault, which is the worst.
+fn of_partitions(faults: &[PartitionFault<'_>]) -> Reason {
+    Reason::new(faults[0].kind.code(), partition_faults::describe(faults))
+        .blames(partition_faults::brokers(faults))
+}
+
+/// The reasons that concern the quorum, brokers and disks: causes before their consequences.
+fn of_nodes(look: &Look, now_ms: i64) -> Vec<Reason> {
     let mut reasons = quorum(look, now_ms);
     let fenced = look.fenced().into_iter();
     reasons.extend(
@@ -68,14 +133,16 @@ pub fn all(look: &Look, now_ms: i64) -> Vec<Reason> {
         };
         reasons.push(Reason::new(code, format!("broker {id}: {path} is {why}")).blames([id]));
     }
-    reasons.extend(bounded(incomplete(&look.missing)));
-    reasons.extend(bounded(partitions(look)));
+    reasons.extend(incomplete(&look.missing));
     reasons
 }
 
-/// One reason for each replica that lacks records.
+/// One reason for each of the first replicas that lack records, and one that counts the others.
 fn incomplete(missing: &[Missing]) -> Vec<Reason> {
     let of_replicas = missing.chunk_by(|a, b| (a.broker, &a.partition) == (b.broker, &b.partition));
+    let mut replicas: Vec<&[Missing]> = of_replicas.collect();
+    replicas.sort_by_key(|missing| is_internal(&missing[0].partition.topic));
+    let (named, others) = replicas.split_at(replicas.len().min(NAMED_REPLICAS_MAX));
     let reason = |missing: &[Missing]| {
         let ranges = missing.iter();
         let ranges = ranges.map(|it| format!("{}-{}", it.from_offset, it.end_offset - 1));
@@ -88,83 +155,13 @@ fn incomplete(missing: &[Missing]) -> Vec<Reason> {
         );
         Reason::new("recordsMissing", message).blames([*broker])
     };
-    of_replicas.map(reason).collect()
-}
-
-/// A limited number of reasons of each kind, and a count of the others.
-fn bounded(all: Vec<Reason>) -> Vec<Reason> {
-    const NAMED_MAX: usize = 10;
-    let mut reasons = Vec::new();
-    for kind in all.chunk_by(|a, b| a.code == b.code) {
-        let (named, others) = kind.split_at(kind.len().min(NAMED_MAX));
-        reasons.extend(named.iter().cloned());
-        let (more, code) = (others.len(), kind[0].code);
-        let what = match code {
-            "partitionOffline" => "have no leader",
-            "recordsMissing" => "lack records",
-            "partitionUnderMinIsr" => "have fewer replicas in sync than min.insync.replicas",
-            _ => "have replicas out of sync",
-        };
-        if more > 0 {
-            let mut nodes: Vec<i32> = others.iter().flat_map(|it| it.nodes.clone()).collect();
-            nodes.sort_unstable();
-            nodes.dedup();
-            let message = format!("{more} more partitions {what}");
-            reasons.push(Reason::new(code, message).blames(nodes));
-        }
+    let mut reasons: Vec<Reason> = named.iter().copied().map(reason).collect();
+    if !others.is_empty() {
+        let brokers: BTreeSet<i32> = others.iter().map(|missing| missing[0].broker).collect();
+        let message = format!("{} more replicas lack records", others.len());
+        reasons.push(Reason::new("recordsMissing", message).blames(brokers));
     }
     reasons
-}
-
-fn partitions(look: &Look) -> Vec<Reason> {
-    let fenced = look.fenced();
-    let away = |partition: &Partition| {
-        let replicas = partition.replicas.iter().copied();
-        replicas
-            .filter(|id| fenced.contains(id))
-            .collect::<Vec<_>>()
-    };
-    let mut all: Vec<(State, Reason)> = Vec::new();
-    for (topic, partition, state) in look.partitions() {
-        let name = format!("{topic}-{}", partition.index);
-        let out = partition
-            .replicas
-            .iter()
-            .filter(|id| !partition.isr.contains(id));
-        let missing: Vec<i32> = out.copied().collect();
-        let out: Vec<_> = missing.iter().map(ToString::to_string).collect();
-        let (in_sync, out) = (partition.isr.len(), out.join(", "));
-        let is_complete = out.is_empty();
-        let reason = match state {
-            State::Offline => Reason::new(
-                "partitionOffline",
-                format!("partition {name} has no leader"),
-            )
-            .blames(away(partition)),
-            State::UnderMinIsr => Reason::new(
-                "partitionUnderMinIsr",
-                format!(
-                    "partition {name}: only {in_sync} in sync, fewer than min.insync.replicas; out of sync: {out}"
-                ),
-            )
-            .blames(missing),
-            State::AtMinIsr | State::UnderReplicated if !is_complete => Reason::new(
-                "partitionUnderReplicated",
-                format!("partition {name}: out of sync: {out}"),
-            )
-            .blames(missing),
-            _ => continue,
-        };
-        all.push((state, reason));
-    }
-    all.sort_by_key(|(state, reason)| {
-        (
-            reason.code != "partitionOffline",
-            reason.code != "partitionUnderMinIsr",
-            *state,
-        )
-    });
-    all.into_iter().map(|(_, reason)| reason).collect()
 }
 
 fn quorum(look: &Look, now_ms: i64) -> Vec<Reason> {
@@ -267,6 +264,7 @@ mod tests {
     use client::admin::QuorumReplica;
 
     use super::*;
+    use crate::testing::{look, topic};
 
     fn voter(
         node_id: i32,
@@ -283,13 +281,86 @@ mod tests {
         }
     }
 
+    fn messages(reasons: &[Reason]) -> Vec<&str> {
+        reasons.iter().map(|reason| &*reason.message).collect()
+    }
+
     #[test]
-    fn a_thousand_partitions_are_not_a_thousand_lines() {
-        let many = |code| (0..1000).map(move |_| Reason::new(code, "x"));
-        let all = many("partitionOffline").chain(many("partitionUnderReplicated"));
-        let told = bounded(all.collect());
-        assert_eq!(told.len(), 22);
-        assert_eq!(told[10].message, "990 more partitions have no leader");
+    fn each_topic_has_one_line_and_internal_topics_come_last() {
+        let lacks_3: (&[i32], &[i32]) = (&[1, 2, 3], &[1, 2]);
+        let look = look(
+            &[3],
+            vec![
+                topic("__consumer_offsets", &[lacks_3; 50]),
+                topic("_schemas", &[(&[3], &[])]),
+                topic("cities", &[lacks_3, (&[1, 2], &[1, 2]), lacks_3]),
+                topic("healthy", &[(&[1, 2], &[1, 2])]),
+                topic("orders", &[lacks_3, (&[1, 2, 3], &[1]), (&[3], &[])]),
+            ],
+        );
+        let reasons = summary(&look, 0);
+        assert_eq!(
+            messages(&reasons),
+            [
+                "broker 3 is fenced",
+                "topic orders: partition 2 has no leader (fenced: broker 3); \
+                 partition 1 is under min.insync.replicas (out of sync: brokers 2, 3); \
+                 partition 0 is under-replicated (out of sync: broker 3)",
+                "topic cities: partitions 0, 2 are under-replicated (out of sync: broker 3)",
+                "topic _schemas: partition 0 has no leader (fenced: broker 3)",
+                "topic __consumer_offsets: partitions 0, 1, 2, 3, 4, 5, 6, 7 and 42 more are \
+                 under-replicated (out of sync: broker 3)",
+            ]
+        );
+        assert_eq!(reasons[1].code, "partitionOffline");
+        assert_eq!(reasons[2].code, "partitionUnderReplicated");
+    }
+
+    #[test]
+    fn a_thousand_topics_are_not_a_thousand_lines() {
+        let numbered = (0..1000).map(|number| topic(&format!("t{number}"), &[(&[3], &[])]));
+        let others = ["__consumer_offsets", "z"].map(|name| topic(name, &[(&[1, 2, 3], &[1, 2])]));
+        let reasons = summary(&look(&[3], numbered.chain(others).collect()), 0);
+        assert_eq!(
+            messages(&reasons[1 + NAMED_TOPICS_MAX..]),
+            [
+                "980 more topics have partitions without a leader",
+                "1 more topic has under-replicated partitions",
+                "topic __consumer_offsets: partition 0 is under-replicated (out of sync: broker 3)",
+            ]
+        );
+    }
+
+    /// `kcli cluster replace` gives up the lost partition, and must still wait for the other one.
+    #[test]
+    fn restarts_see_the_cause_of_each_partition() {
+        let partitions: [(&[i32], &[i32]); 2] = [(&[2], &[]), (&[1, 2, 3], &[1, 3])];
+        let reasons = all(&look(&[], vec![topic("t", &partitions)]), 0);
+        let causes: Vec<_> = reasons.iter().map(|r| (r.code, &*r.nodes)).collect();
+        assert_eq!(
+            causes,
+            [
+                ("partitionOffline", &[][..]),
+                ("partitionUnderReplicated", &[2][..])
+            ]
+        );
+    }
+
+    #[test]
+    fn missing_records_of_the_users_topics_are_named_first() {
+        let missing = |topic: &str, partition| Missing {
+            partition: types::TopicPartition::new(topic, partition),
+            broker: 1,
+            from_offset: 0,
+            end_offset: 1,
+        };
+        let internal = (0..50).map(|partition| missing("__consumer_offsets", partition));
+        let reasons = incomplete(&internal.chain([missing("t", 0)]).collect::<Vec<_>>());
+        assert!(reasons[0].message.contains("partition t-0 lacks"));
+        assert_eq!(
+            messages(&reasons[NAMED_REPLICAS_MAX..]),
+            ["41 more replicas lack records"]
+        );
     }
 
     #[test]

@@ -6,11 +6,20 @@ use std::time::Duration;
 use client::metadata::Topic;
 use client::{Client, Error, Result};
 use tokio::time::Instant;
-use types::TopicPartition;
+use types::{SCHEMAS_TOPIC, TopicPartition};
 
 /// How long a broker may take to show a change that the controller has made.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+/// Whether the cluster keeps the topic for itself. This includes the schema registry's topic, which Kafka's protocol does
+/// not mark as internal.
+pub fn is_internal(name: &str) -> bool {
+    matches!(
+        name,
+        "__consumer_offsets" | "__transaction_state" | "__share_group_state" | SCHEMAS_TOPIC
+    )
+}
 
 /// Waits until a broker shows the topic in the wanted state, so that the next command sees it. `None` means that the
 /// topic does not exist. `false` if no broker does in time.

@@ -161,7 +161,7 @@ fn out_of_sync(binary: &Path) {
     fs::write(&log, "version: 9\n").expect("written");
     let line = "cluster roll --yes --only 2 --wait 5s";
     let stopped = cluster.kcli(line).exits(10);
-    let why = "node 2 is not whole after 5 s: partition t-0: out of sync: 2";
+    let why = "after 5 s: topic t: partition 0 is under-replicated (out of sync: broker 2)";
     assert!(stopped.stderr.contains(why), "{}", stopped.stderr);
     fs::write(&log, text).expect("written");
     cluster.kcli("dev restart 2").ok();

@@ -72,6 +72,8 @@ pub(super) async fn partitions(
     all.retain(|(topic, _, state)| {
         (wanted.trouble != Some(true) || *state != State::Ok) && is_wanted(topic)
     });
+    // The snapshot lists internal topics last, but this route is documented to sort by name.
+    all.sort_by_key(|(topic, _, _)| *topic);
     let limit = wanted.limit.unwrap_or(LIMIT_DEFAULT).min(LIMIT_MAX);
     let listed = all
         .iter()

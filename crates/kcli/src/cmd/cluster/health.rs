@@ -20,8 +20,6 @@ Examples:
   kcli cluster health -o json | jq .reasons";
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Reasons printed for people; the others are counted.
-const TOLD_MAX: usize = 20;
 
 /// Is all well? Exit code 10 if not.
 #[derive(Debug, Args)]
@@ -59,23 +57,26 @@ pub(crate) async fn run(health: &Health, context: &Context) -> Result {
         };
         tokio::time::sleep(pause.max(LOOK_EVERY)).await;
     };
-    let reasons = &health.reasons;
-    let word = match reasons.is_empty() {
-        true => "healthy\n",
-        false => "unhealthy\n",
+    let word = if health.is_healthy {
+        "healthy\n"
+    } else {
+        "unhealthy\n"
     };
     context
         .output
         .print(&Report::new(&health, word.to_owned()))?;
-    for reason in reasons.iter().take(TOLD_MAX) {
-        note(&format!("error: {}", reason.message));
+    for (level, reasons) in [("error", &health.reasons), ("warning", &health.warnings)] {
+        for reason in reasons {
+            note(&format!("{level}: {}", reason.message));
+            if let Some(remedy) = &reason.remedy {
+                note(&format!("  hint: {remedy}"));
+            }
+        }
     }
-    if reasons.len() > TOLD_MAX {
-        note(&format!("error: and {} more", reasons.len() - TOLD_MAX));
-    }
-    match reasons.is_empty() {
-        true => Ok(()),
-        false => Err(Failure::reported(Exit::Unhealthy)),
+    if health.is_healthy {
+        Ok(())
+    } else {
+        Err(Failure::reported(Exit::Unhealthy))
     }
 }
 
@@ -132,7 +133,10 @@ fn judge(look: client::Result<Look>, context: &Context) -> (serde_json::Value, S
             let health = inspect::Health::of(&look, context.now_ms());
             let json = serde_json::json!(health);
             let line = match health.reasons.as_slice() {
-                [] => "healthy".to_owned(),
+                [] => match health.warnings.first() {
+                    None => "healthy".to_owned(),
+                    Some(warning) => format!("healthy; warning: {}", warning.message),
+                },
                 [one] => format!("unhealthy: {}", one.message),
                 [first, others @ ..] => {
                     format!("unhealthy: {}, and {} more", first.message, others.len())

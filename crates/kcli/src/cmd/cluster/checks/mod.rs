@@ -1,4 +1,5 @@
-//! The checks of `cluster doctor`. Each returns at least one finding, so that `--all` shows what was checked.
+//! The checks of `cluster doctor`. Each check that applies returns at least one finding, so that `--all` shows what was
+//! checked.
 
 mod brokers;
 mod finding;
@@ -8,8 +9,7 @@ mod replicas;
 mod transactions;
 
 use client::Admin;
-use inspect::Look;
-use inspect::reasons;
+use inspect::{Health, Look};
 
 use crate::context::Context;
 
@@ -26,6 +26,7 @@ pub(crate) async fn all(admin: &Admin, look: &Look, context: &Context) -> Vec<Fi
     findings.extend(brokers::disks(look));
     findings.extend(brokers::draining(admin, look).await);
     findings.extend(quorum::voters(look, now_ms));
+    findings.extend(quorum::configured_voters(look));
     findings.extend(quorum::clock(admin, look, context).await);
     findings.extend(replicas::factors(look));
     findings.extend(replicas::min_isr(look));
@@ -41,7 +42,7 @@ pub(crate) async fn all(admin: &Admin, look: &Look, context: &Context) -> Vec<Fi
 /// The reasons that `cluster health` would give.
 fn health(look: &Look, now_ms: i64) -> Vec<Finding> {
     const CHECK: &str = "health";
-    let reasons = reasons::all(look, now_ms);
+    let reasons = Health::of(look, now_ms).reasons;
     let first = reasons.first().map(|reason| reason.message.clone());
     let finding = match (first, reasons.len()) {
         (None, _) => Finding::ok(CHECK, "all brokers are up, all replicas in sync"),

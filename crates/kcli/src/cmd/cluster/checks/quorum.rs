@@ -1,9 +1,9 @@
-//! Checks of the quorum: how many voters may fail, and its leader's clock.
+//! Checks of the quorum: how many voters may fail, whether brokers are configured with them, and its leader's clock.
 
 use client::Admin;
 use inspect::Look;
 use inspect::controllers::{LOSS, PREVENTION, REMEDY};
-use inspect::reasons;
+use inspect::reasons::{self, Reason};
 use types::TimestampMs;
 
 use super::finding::{Finding, some};
@@ -68,6 +68,28 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
         ),
         n => Finding::ok(CHECK, format!("{n} voters, {may_fail} may fail")),
     }]
+}
+
+/// Whether the brokers' configurations agree with the stored voters. There is no finding for Apache Kafka, or for a user
+/// who may not describe configs.
+pub(super) fn configured_voters(look: &Look) -> Vec<Finding> {
+    const CHECK: &str = "configured voters";
+    let Some(mismatches) = look.voter_mismatches() else {
+        return Vec::new();
+    };
+    if mismatches.is_empty() {
+        let text = "the brokers' configurations agree with the quorum";
+        return vec![Finding::ok(CHECK, text)];
+    }
+    let findings = mismatches.iter().map(|(mismatch, brokers)| {
+        let text = Reason::of_voter_mismatch(mismatch, brokers).message;
+        if mismatch.is_critical() {
+            Finding::bad(CHECK, text, mismatch.remedy())
+        } else {
+            Finding::warn(CHECK, text, mismatch.remedy())
+        }
+    });
+    findings.collect()
 }
 
 /// Whether the active controller's clock agrees with this machine's.

@@ -21,8 +21,7 @@ fn factor(topic: &Topic) -> usize {
 }
 
 fn topics(look: &Look) -> impl Iterator<Item = &Topic> {
-    let all: BTreeMap<_, _> = look.topics.topics.iter().collect();
-    all.into_values().map(AsRef::as_ref)
+    look.ordered_topics().into_iter()
 }
 
 /// Whether topics lose events with a single broker.

@@ -1,0 +1,138 @@
+//! Partitions that are offline, under min ISR or under-replicated, grouped by topic and described in one line.
+
+use std::collections::BTreeSet;
+
+use client::metadata::Partition;
+
+use crate::topics::is_internal;
+use crate::{Look, State, brokers};
+
+/// A line lists this many partitions for each kind of fault, and counts the others.
+const LISTED_MAX: usize = 8;
+
+/// What is wrong with a partition, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum PartitionFaultKind {
+    Offline,
+    UnderMinIsr,
+    UnderReplicated,
+}
+
+impl PartitionFaultKind {
+    /// The code in the JSON of `kcli cluster health`.
+    pub(crate) const fn code(self) -> &'static str {
+        match self {
+            Self::Offline => "partitionOffline",
+            Self::UnderMinIsr => "partitionUnderMinIsr",
+            Self::UnderReplicated => "partitionUnderReplicated",
+        }
+    }
+
+    /// The line for `count` topics with this fault that are not named.
+    pub(crate) fn describe_more_topics(self, count: usize) -> String {
+        let topics = if count == 1 {
+            "topic has"
+        } else {
+            "topics have"
+        };
+        let partitions = match self {
+            Self::Offline => "partitions without a leader",
+            Self::UnderMinIsr => "partitions under min.insync.replicas",
+            Self::UnderReplicated => "under-replicated partitions",
+        };
+        format!("{count} more {topics} {partitions}")
+    }
+}
+
+/// A partition that is not healthy.
+#[derive(Debug)]
+pub(crate) struct PartitionFault<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) kind: PartitionFaultKind,
+    index: i32,
+    /// The fenced replicas of an offline partition; otherwise the replicas that are not in the ISR.
+    brokers: Vec<i32>,
+}
+
+impl<'a> PartitionFault<'a> {
+    fn find(topic: &'a str, partition: &Partition, state: State, fenced: &[i32]) -> Option<Self> {
+        let kind = match state {
+            State::Ok => return None,
+            State::Offline => PartitionFaultKind::Offline,
+            State::UnderMinIsr => PartitionFaultKind::UnderMinIsr,
+            State::AtMinIsr | State::UnderReplicated => PartitionFaultKind::UnderReplicated,
+        };
+        let mut brokers = partition.replicas.clone();
+        if kind == PartitionFaultKind::Offline {
+            brokers.retain(|id| fenced.contains(id));
+        } else {
+            brokers.retain(|id| !partition.isr.contains(id));
+        }
+        Some(Self {
+            topic,
+            kind,
+            index: partition.index,
+            brokers,
+        })
+    }
+}
+
+/// The faults of each topic that has any, the worst first. The user's topics come before internal ones, and within both
+/// groups the topics with the worst faults come first.
+pub(crate) fn by_topic(look: &Look) -> Vec<Vec<PartitionFault<'_>>> {
+    let fenced = look.fenced();
+    let mut topics = Vec::new();
+    for partitions in look.partitions().chunk_by(|a, b| a.0 == b.0) {
+        let faults = partitions.iter().filter_map(|&(topic, partition, state)| {
+            PartitionFault::find(topic, partition, state, &fenced)
+        });
+        let mut faults: Vec<_> = faults.collect();
+        if !faults.is_empty() {
+            faults.sort_by_key(|fault| fault.kind);
+            topics.push(faults);
+        }
+    }
+    topics.sort_by_key(|faults| (is_internal(faults[0].topic), faults[0].kind));
+    topics
+}
+
+/// The brokers that these faults are due to.
+pub(crate) fn brokers<'a>(
+    faults: impl IntoIterator<Item = &'a PartitionFault<'a>>,
+) -> BTreeSet<i32> {
+    let brokers = faults.into_iter().flat_map(|fault| &fault.brokers);
+    brokers.copied().collect()
+}
+
+/// One line for faults of one topic, in the order of [`by_topic`]. `faults` must not be empty.
+pub(crate) fn describe(faults: &[PartitionFault<'_>]) -> String {
+    let kinds = faults.chunk_by(|a, b| a.kind == b.kind);
+    let clauses: Vec<String> = kinds.map(describe_kind).collect();
+    format!("topic {}: {}", faults[0].topic, clauses.join("; "))
+}
+
+fn describe_kind(faults: &[PartitionFault<'_>]) -> String {
+    let (noun, has, is) = if faults.len() == 1 {
+        ("partition", "has", "is")
+    } else {
+        ("partitions", "have", "are")
+    };
+    let (verb, state, cause) = match faults[0].kind {
+        PartitionFaultKind::Offline => (has, "no leader", "fenced"),
+        PartitionFaultKind::UnderMinIsr => (is, "under min.insync.replicas", "out of sync"),
+        PartitionFaultKind::UnderReplicated => (is, "under-replicated", "out of sync"),
+    };
+    let listed = faults.iter().take(LISTED_MAX);
+    let listed: Vec<String> = listed.map(|fault| fault.index.to_string()).collect();
+    let more = match faults.len() - listed.len() {
+        0 => String::new(),
+        count => format!(" and {count} more"),
+    };
+    let clause = format!("{noun} {}{more} {verb} {state}", listed.join(", "));
+    let ids = brokers(faults);
+    if ids.is_empty() {
+        clause
+    } else {
+        format!("{clause} ({cause}: {})", brokers::named(&ids))
+    }
+}
