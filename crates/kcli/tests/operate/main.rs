@@ -1,10 +1,11 @@
-//! `kcli cluster roll`, `grow` and `replace` on clusters of three processes, which the tests start and wipe.
+//! `kcli cluster health`, `roll`, `grow` and `replace` on clusters of processes, which the tests start and wipe.
 //!
 //! They need the server's binary: that of `RAUDAL_BIN`, or the one beside kcli's own. Without it they are listed as
 //! ignored, with the reason.
 
 #[path = "../dev/cluster.rs"]
 mod cluster;
+mod health;
 mod load;
 mod pages;
 mod person;
@@ -27,6 +28,7 @@ fn main() -> ExitCode {
     let trials = roll::ALL
         .iter()
         .chain(repair::ALL)
+        .chain(health::ALL)
         .chain(pages::ALL)
         .map(|(name, scenario)| {
             let given = binary.clone();

@@ -1,12 +1,13 @@
 //! `kcli events` and `kcli history`: what happened in the cluster, and who changed what.
 
+mod fold;
 mod rows;
 pub(crate) mod words;
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use inspect::timeline::{self, Code, Follower, LIMIT_MAX, Question, Timeline, Unheard};
+use inspect::timeline::{self, Code, Event, Follower, LIMIT_MAX, Question, Timeline, Unheard};
 use types::TimestampMs;
 
 use crate::complete;
@@ -22,7 +23,10 @@ Examples:
   kcli events --about broker/2                   also topic/NAME, partition/NAME-0, user/NAME
   kcli events --kind leaderElected,isrShrunk
 
-These are events of the cluster itself. `kcli consume` reads those in topics.";
+The table summarizes the events in partitions of internal topics. To list each one,
+use -o wide, -o json or --about topic/__consumer_offsets.
+
+These are events of the cluster itself. `kcli consume` reads the records of topics.";
 
 const HISTORY_EXAMPLES: &str = "\
 Examples:
@@ -32,6 +36,10 @@ Examples:
   kcli history acl               all of a kind; also quota, token, feature, controller
 
 `kcli topic describe cities --at @TIME` shows what a topic looked like.";
+
+/// A table requests this many events beyond `--limit`, which counts its rows, because events of internal topics share
+/// rows. One restart of a broker causes a few hundred of those.
+const FOLDED_EVENTS_MAX: usize = 2_000;
 
 /// What happened in the cluster: elections, fencing, replicas out of sync, changes.
 #[derive(Debug, Args)]
@@ -108,7 +116,8 @@ pub(crate) async fn run(events: Events, context: &Context) -> Result {
         return follow(admin, question, context).await;
     }
     let found = find(&admin, &question, context).await?;
-    context.output.print(&rows::events().report(&found.events))
+    let rows = newest_rows(found, &question, context);
+    context.output.print(&rows::events().report(&rows))
 }
 
 /// Lists the changes of a resource.
@@ -124,19 +133,48 @@ pub(crate) async fn history(history: History, context: &Context) -> Result {
             history.resource
         ));
     }
-    context.output.print(&rows::events().report(&found.events))
+    let rows = newest_rows(found, &question, context);
+    context.output.print(&rows::events().report(&rows))
 }
 
+/// Whether the output folds the events of internal topics. Only the default table does.
+fn is_folded(question: &Question, context: &Context) -> bool {
+    let about = question.about.as_deref();
+    context.output.format == Format::Table && !about.is_some_and(fold::is_about_internal_topic)
+}
+
+/// Requests enough events for `question.limit` rows.
 async fn find(admin: &Admin, question: &Question, context: &Context) -> Result<Timeline> {
-    let found = timeline::find(admin, question).await?;
+    let mut question = question.clone();
+    if question.limit > 0 && is_folded(&question, context) {
+        question.limit = LIMIT_MAX.min(question.limit + FOLDED_EVENTS_MAX);
+    }
+    let found = timeline::find(admin, &question).await?;
     tell_unheard(&found.unheard, &[], context);
-    if found.more && question.limit > 0 {
+    Ok(found)
+}
+
+/// The rows that show these events.
+fn to_rows(events: Vec<Event>, question: &Question, context: &Context) -> Vec<Event> {
+    if is_folded(question, context) {
+        fold::internal_topics(events)
+    } else {
+        events
+    }
+}
+
+/// The newest `question.limit` rows. Prints a remark if there are older ones.
+fn newest_rows(found: Timeline, question: &Question, context: &Context) -> Vec<Event> {
+    let mut rows = to_rows(found.events, question, context);
+    let left_out = rows.len().saturating_sub(question.limit);
+    rows.drain(..left_out);
+    if (found.more || left_out > 0) && question.limit > 0 {
         context.remark(&format!(
             "there are older ones than these {}: narrow the time, or raise --limit up to {LIMIT_MAX}",
-            found.events.len()
+            rows.len()
         ));
     }
-    Ok(found)
+    rows
 }
 
 /// Prints the events since `--since`, and then each new one.
@@ -144,11 +182,11 @@ async fn follow(admin: Admin, question: Question, context: &Context) -> Result {
     let now = context.now_ms();
     // Also without --since, to refuse at once where no broker keeps events.
     let limit = question.since.map_or(0, |_| question.limit);
-    let past = Question {
+    let initial = Question {
         limit,
         ..question.clone()
     };
-    let past = find(&admin, &past, context).await?;
+    let past = find(&admin, &initial, context).await?;
     let since = question
         .since
         .map_or(now, |since| since.max(now - Follower::OVERLAP_MS));
@@ -168,7 +206,8 @@ async fn follow(admin: Admin, question: Question, context: &Context) -> Result {
     if output.format == Format::Json {
         output.format = Format::Jsonl;
     }
-    let (mut events, mut told) = (past.events, past.unheard);
+    let mut told = past.unheard.clone();
+    let mut events = newest_rows(past, &initial, context);
     loop {
         if !events.is_empty() {
             output.print(&rows::followed(output.format).report(&events))?;
@@ -181,7 +220,7 @@ async fn follow(admin: Admin, question: Question, context: &Context) -> Result {
         if news.is_cut {
             context.remark("events came faster than they are followed; some are left out");
         }
-        events = news.events;
+        events = to_rows(news.events, &initial, context);
     }
 }
 

@@ -1,0 +1,117 @@
+//! What `kcli cluster health`, `cluster doctor` and `events` show of a degraded or misconfigured cluster.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::Scenario;
+use crate::cluster::Cluster;
+
+/// All of them.
+pub(crate) const ALL: &[(&str, Scenario)] = &[
+    (
+        "a_node_that_ran_alone_is_unhealthy_with_a_file_of_three_voters",
+        ran_alone,
+    ),
+    (
+        "a_removed_voter_is_a_warning_and_a_stopped_broker_shows_the_users_topics_first",
+        removed_voter,
+    ),
+];
+
+/// The default of `offsets.topic.num.partitions`.
+const OFFSETS_PARTITIONS: usize = 50;
+const DOCTOR: &str = "cluster doctor -o json";
+/// An authorizer that allows everything until there are ACLs.
+const AUTHORIZER: &str = "-c authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+                          -c allow.everyone.if.no.acl.found=true";
+
+fn ran_alone(binary: &Path) {
+    let cluster = Cluster::new(1);
+    cluster
+        .kcli(&format!("{} {AUTHORIZER}", cluster.start_line(binary)))
+        .ok();
+    assert_eq!(
+        configured_voters(&cluster.kcli(DOCTOR).json())["verdict"],
+        "ok"
+    );
+    cluster.kcli("dev stop").ok();
+    let file = cluster.path("dev/node-1/server.properties");
+    // The test has reserved this port, and nothing listens on it.
+    let unused = format!("127.0.0.1:{}", cluster.base_port() + 1);
+    let key = "controller.quorum.voters=";
+    let text = fs::read_to_string(&file).expect("written by kcli");
+    let text = text.replace(key, &format!("{key}2@{unused},3@{unused},"));
+    fs::write(&file, text).expect("written");
+    cluster.kcli("dev restart 1").ok();
+
+    let health = cluster.kcli("cluster health").exits(10);
+    assert_eq!(health.stdout, "unhealthy\n");
+    for part in [
+        "error: broker 1: controller.quorum.voters lists 1,2,3",
+        "add-voter",
+        "empty",
+    ] {
+        assert!(health.stderr.contains(part), "{part}: {}", health.stderr);
+    }
+    let findings = cluster.kcli(DOCTOR).exits(10).json();
+    assert_eq!(configured_voters(&findings)["verdict"], "bad");
+
+    // A user who may describe the cluster, but not its configs.
+    cluster.kcli("acl create ANONYMOUS all cluster").ok();
+    cluster
+        .kcli("acl create ANONYMOUS describe-configs cluster --deny")
+        .ok();
+    let health = cluster.kcli("cluster health --wait 60s").ok();
+    assert_eq!(health.stderr, "");
+    let log = fs::read_to_string(cluster.path("dev/node-1/server.log")).expect("a log");
+    assert!(!log.contains("api=DescribeConfigs"), "{log}");
+}
+
+fn removed_voter(binary: &Path) {
+    let cluster = Cluster::start(binary, 3);
+    cluster.kcli("topic create cities -p 3 -r 3").ok();
+    cluster.kcli("perf produce cities -n 1 --size 10").ok();
+    cluster
+        .kcli("consume cities -g g --from-beginning -n 1")
+        .ok();
+    cluster.kcli("quorum remove-voter 3 --yes").ok();
+    let health = cluster.kcli("cluster health --wait 60s").ok();
+    let warning = "warning: brokers 1, 2, 3: controller.quorum.voters lists 1,2,3";
+    assert!(health.stderr.starts_with(warning), "{}", health.stderr);
+    let findings = cluster.kcli(DOCTOR).json();
+    assert_eq!(configured_voters(&findings)["verdict"], "warn");
+
+    cluster.kcli("dev stop 3").ok();
+    // The broker that responds may not have replayed the controller's decision yet.
+    let health = loop {
+        let health = cluster.kcli("cluster health");
+        if health.stderr.contains("broker 3 is fenced") {
+            break health.stderr;
+        }
+    };
+    let lines = health.lines();
+    let topics = lines.filter_map(|line| line.strip_prefix("error: topic ")?.split(':').next());
+    assert!(topics.eq(["cities", "__consumer_offsets"]), "{health}");
+
+    let rows = |options: &str| {
+        let line = format!("events --kind isrShrunk --no-header {options}");
+        let text = cluster.kcli(&line).ok().stdout;
+        text.matches("__consumer_offsets").count()
+    };
+    // Brokers record events asynchronously.
+    while rows("-o jsonl") < OFFSETS_PARTITIONS {}
+    let folded = rows("");
+    assert!(
+        (1..OFFSETS_PARTITIONS / 2).contains(&folded),
+        "{folded} rows"
+    );
+    assert!(rows("--about topic/__consumer_offsets") >= OFFSETS_PARTITIONS);
+}
+
+fn configured_voters(findings: &Value) -> &Value {
+    let mut findings = findings.as_array().expect("findings").iter();
+    let found = findings.find(|finding| finding["check"] == "configured voters");
+    found.expect("doctor has this check")
+}
