@@ -66,6 +66,11 @@ export class Cluster {
     return url;
   }
 
+  /** The address that broker 1 advertises. */
+  address(): string {
+    return this.started?.bootstrap.split(',')[0] ?? '';
+  }
+
   kcli(...words: string[]): Promise<string> {
     return this.fed('', ...words);
   }

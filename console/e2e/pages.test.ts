@@ -99,13 +99,17 @@ const LOOKS = [
 ];
 
 test.for(LOOKS)(
-  'every page in $locale, $width wide, light and dark, fits and has no barriers',
+  'every page in $locale, $width wide, light and dark, names its cluster, fits and has no barriers',
   async ({ locale, width }) => {
     const page = await open(cluster.url(), { locale, viewport: { width, height: 800 } });
     await page.getByRole('main').waitFor();
+    const { clusterId } = await cluster.json<{ clusterId: string }>('cluster', 'info');
+    const identity = [cluster.address(), clusterId];
     const found: string[] = [];
     for (const [name, view] of Object.entries(VIEWS)) {
       await show(page, view, locale);
+      for (const text of identity) await see(page.getByRole('banner', { includeHidden: true }), text);
+      expect(await page.title()).toContain(identity.join(' · '));
       for (const colorScheme of ['light', 'dark'] as const) {
         await page.emulateMedia({ colorScheme });
         // Dark differs from light in its colours alone.
@@ -143,4 +147,25 @@ test('language and colours are chosen in the menu of a narrow screen, and stay',
   await page.reload();
   await see(page.getByRole('heading'), 'Grupos');
   expect(await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme)).toBe('dark');
+});
+
+// This test is the last one, because it leaves the cluster with a single voter.
+test('voters that differ from the configured ones are a warning, and a fault once they are no majority', async () => {
+  const page = await open(cluster.url());
+  await cluster.kcli('quorum', 'remove-voter', '3', '--yes');
+  await see(page, 'the configured voters differ from the quorum');
+  await see(page, 'The cluster is healthy');
+  await picture(page, 'voters-differ');
+
+  await cluster.kcli('quorum', 'remove-voter', '2', '--yes');
+  await see(page, 'The nodes may be running as separate clusters');
+  await see(page, 'controller.quorum.voters lists 1,2,3');
+  expect(await barriers(page)).toEqual([]);
+  await picture(page, 'voters-no-majority');
+  expect((await fetch(`${cluster.url()}/healthz/cluster`)).status).toBe(503);
+
+  await choose(page, 'Language', 'Español');
+  await link(page, 'Quórum').click();
+  await see(page.locator('.quorum'), 'El quórum no incluye a la mayoría de los votantes configurados');
+  await picture(page, 'voters-no-majority-quorum');
 });

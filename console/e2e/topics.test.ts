@@ -161,7 +161,7 @@ test('the keyboard alone reaches a topic, opens a dialog and comes back from it'
   await tabTo('ciudades');
   await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');
-  await expect.poll(() => page.title()).toBe('colores · Topics · Raudal');
+  await expect.poll(() => page.title()).toMatch(/^colores · Topics · .+ · Raudal$/);
   await see(page, 'Who reads it');
   await tabTo('Add partitions');
   await page.keyboard.press('Enter');

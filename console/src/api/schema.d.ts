@@ -138,6 +138,7 @@ export interface Health {
   troubles: string[];
   underMinIsrPartitions: number;
   underReplicatedPartitions: number;
+  warnings: Reason[];
 }
 export interface MissingRecords {
   broker: number;
@@ -156,6 +157,7 @@ export interface QuorumHealth {
 export interface Reason {
   code: string;
   message: string;
+  remedy?: string;
 }
 export interface ClusterEvent {
   about: string;

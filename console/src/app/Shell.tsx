@@ -5,7 +5,8 @@ import { useCluster } from '../api/query.ts';
 import type { Cluster, Session } from '../api/types.ts';
 import { Badge, type Tone } from '../components/Badge.tsx';
 import { Note } from '../components/notes.tsx';
-import { isPartlySeen } from '../lib/health.ts';
+import { isPartlySeen, mayBeSplit } from '../lib/health.ts';
+import { type ClusterIdentity, identity } from '../lib/identity.ts';
 import { useTexts } from '../lib/language.tsx';
 import { usePathPart, useUrlState } from '../lib/url.ts';
 import en from '../messages/en/shared.ts';
@@ -35,7 +36,7 @@ const MENU: { group: 'cluster' | 'data'; pages: { path: string; name: IconName }
   },
 ];
 
-/** What all pages share: the menu, the cluster's state, and a way on when this broker is gone. */
+/** What all pages share: the menu, the cluster's identity and state, and a way on when this broker is gone. */
 export function Shell({ session, children }: { session: Session; children: ReactNode }) {
   const t = useTexts({ en, es });
   const [path] = useLocation();
@@ -49,7 +50,10 @@ export function Shell({ session, children }: { session: Session; children: React
   const page = MENU.flatMap(it => it.pages).find(it => isHere(it.path));
   const [group] = useUrlState('name');
   const subject = usePathPart(1) || group;
-  const title = [subject, page && t[page.name], 'Raudal'].filter(Boolean).join(' · ');
+  const shown = cluster.data && identity(cluster.data, session.nodeId);
+  const title = [subject, page && t[page.name], shown?.bootstrap, shown?.id, 'Raudal']
+    .filter(Boolean)
+    .join(' · ');
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -87,6 +91,7 @@ export function Shell({ session, children }: { session: Session; children: React
             <span className="unseen">{t.menu}</span>
           </button>
         </div>
+        <Identity of={shown} />
         <div className={`menu${isOpen ? ' open' : ''}`}>
           <nav aria-label={t.menu}>
             {MENU.map(({ group, pages }) => (
@@ -131,6 +136,23 @@ export function Shell({ session, children }: { session: Session; children: React
   );
 }
 
+/** Which cluster the console shows. It stays visible when a narrow screen hides the menu. */
+function Identity({ of }: { of: ClusterIdentity | undefined }) {
+  const t = useTexts({ en, es });
+  return (
+    <dl className="identity">
+      <div>
+        <dt>{t.clusterId}</dt>
+        <dd className="mono">{of?.id ?? '…'}</dd>
+      </div>
+      <div>
+        <dt>{t.bootstrap}</dt>
+        <dd className="mono">{of?.bootstrap ?? '…'}</dd>
+      </div>
+    </dl>
+  );
+}
+
 /** The cluster's state in one word, on every page. */
 function State({ of }: { of: Cluster | undefined }) {
   const t = useTexts({ en, es });
@@ -142,7 +164,7 @@ function State({ of }: { of: Cluster | undefined }) {
       ? ['info', t.partly]
       : offlinePartitions > 0
         ? ['bad', t.broken]
-        : ['warn', t.unhealthy];
+        : [mayBeSplit(of.health) ? 'bad' : 'warn', t.unhealthy];
   return (
     <Link href="/" className="state">
       <Badge tone={tone}>{word}</Badge>

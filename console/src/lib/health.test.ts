@@ -1,26 +1,35 @@
 import { expect, test } from 'vitest';
 import type { Health } from '../api/types.ts';
-import { causes } from './health.ts';
+import { causes, mayBeSplit } from './health.ts';
+
+const healthy: Health = {
+  isHealthy: true,
+  reasons: [],
+  warnings: [],
+  brokersUp: [1, 2],
+  brokersFenced: [],
+  partitions: 44,
+  offlinePartitions: 0,
+  underMinIsrPartitions: 0,
+  underReplicatedPartitions: 0,
+  quorum: null,
+  badLogDirs: [],
+  missingRecords: [],
+  troubles: [],
+};
 
 test('reasons are told once for each kind', () => {
   const health: Health = {
+    ...healthy,
     isHealthy: false,
     reasons: [
       { code: 'brokerFenced', message: 'broker 3 is fenced' },
       { code: 'diskFull', message: 'broker 2: /data is full' },
-      { code: 'partitionUnderReplicated', message: 'partition ciudades-0: out of sync: 3' },
-      { code: 'partitionUnderReplicated', message: '43 more partitions have replicas out of sync' },
+      { code: 'partitionUnderReplicated', message: 'topic ciudades: partition 0 is under-replicated' },
+      { code: 'partitionUnderReplicated', message: '43 more topics have under-replicated partitions' },
     ],
-    brokersUp: [1, 2],
     brokersFenced: [3],
-    partitions: 44,
-    offlinePartitions: 0,
-    underMinIsrPartitions: 0,
     underReplicatedPartitions: 44,
-    quorum: null,
-    badLogDirs: [],
-    missingRecords: [],
-    troubles: [],
   };
   const told = causes(health).map(({ code, count, nodes }) => ({ code, count, nodes }));
   expect(told).toEqual([
@@ -28,4 +37,11 @@ test('reasons are told once for each kind', () => {
     { code: 'diskFull', count: 1, nodes: [2] },
     { code: 'partitionUnderReplicated', count: 44, nodes: [] },
   ]);
+});
+
+test('a healthy cluster shows its warnings, and only a critical mismatch suggests a split', () => {
+  const health = { ...healthy, warnings: [{ code: 'votersDiffer', message: 'broker 1: …' }] };
+  expect(causes(health).map(cause => cause.code)).toEqual(['votersDiffer']);
+  expect(mayBeSplit(health)).toBe(false);
+  expect(mayBeSplit({ ...healthy, reasons: [{ code: 'votersNoMajority', message: '' }] })).toBe(true);
 });

@@ -19,6 +19,8 @@ export default {
       ? 'One partition cannot be read or written'
       : `${partitions} partitions cannot be read or written`,
   brokenMeaning: 'They need one of their brokers back. The others go on as always.',
+  split: 'The nodes may be running as separate clusters',
+  splitMeaning: 'A client that lists several of these nodes may connect to a different cluster each time.',
   controller: 'controller',
   leads: 'leads',
   keeps: 'keeps',

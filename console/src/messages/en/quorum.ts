@@ -2,7 +2,9 @@ export default {
   leads: (node: number) => `Controller ${node} leads`,
   leaderless: 'No controller leads',
   rule: (voters: number, majority: number) =>
-    `${voters} controllers vote, and a decision holds when ${majority} have written it down.`,
+    voters === 1
+      ? 'One controller votes, and a decision holds when it has written it to disk.'
+      : `${voters} controllers vote, and a decision holds when ${majority} have written it down.`,
   spare: (count: number) =>
     count === 0 ? 'None may fail now.' : count === 1 ? 'One may fail now.' : `${count} may fail now.`,
   even: (voters: number) =>

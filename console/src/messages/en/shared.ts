@@ -8,6 +8,8 @@ export default {
   groups: 'Groups',
   schemas: 'Schemas',
   cluster: 'Cluster',
+  clusterId: 'Cluster ID',
+  bootstrap: 'Bootstrap server',
   data: 'Data',
   menu: 'Menu',
   skip: 'Skip to the page',

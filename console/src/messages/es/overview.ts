@@ -21,6 +21,9 @@ const es: typeof en = {
       ? 'Una partición no se puede leer ni escribir'
       : `${partitions} particiones no se pueden leer ni escribir`,
   brokenMeaning: 'Necesitan que vuelva uno de sus brokers. Las demás siguen como siempre.',
+  split: 'Puede que los nodos formen clústeres separados',
+  splitMeaning:
+    'Un cliente que tenga configurados varios de estos nodos puede conectarse cada vez a un clúster distinto.',
   controller: 'controlador',
   leads: 'lidera',
   keeps: 'guarda',

@@ -4,7 +4,9 @@ const es: typeof en = {
   leads: node => `Lidera el controlador ${node}`,
   leaderless: 'Ningún controlador lidera',
   rule: (voters, majority) =>
-    `Votan ${voters} controladores, y una decisión vale cuando ${majority} la han escrito en disco.`,
+    voters === 1
+      ? 'Vota un solo controlador, y una decisión vale cuando la ha escrito en disco.'
+      : `Votan ${voters} controladores, y una decisión vale cuando ${majority} la han escrito en disco.`,
   spare: count =>
     count === 0
       ? 'Ahora no puede fallar ninguno.'

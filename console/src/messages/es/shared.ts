@@ -10,6 +10,8 @@ const es: typeof en = {
   groups: 'Grupos',
   schemas: 'Esquemas',
   cluster: 'Clúster',
+  clusterId: 'ID del clúster',
+  bootstrap: 'Servidor bootstrap',
   data: 'Datos',
   menu: 'Menú',
   skip: 'Ir al contenido',

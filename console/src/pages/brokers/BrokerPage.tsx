@@ -9,6 +9,7 @@ import { Answer, Note } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { Table } from '../../components/Table.tsx';
 import { Bytes, Count } from '../../components/values.tsx';
+import { address } from '../../lib/identity.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/brokers.ts';
 import shared_en from '../../messages/en/shared.ts';
@@ -48,7 +49,7 @@ function Content({ broker }: { broker: BrokerDetail }) {
         of={[
           [t.leads, <Count of={broker.leads} />, 'leader'],
           [t.replicas, <Count of={broker.replicas} />, 'replica'],
-          [t.address, <code>{`${broker.host}:${broker.port}`}</code>],
+          [t.address, <code>{address(broker)}</code>],
           [t.rack, broker.rack, 'rack'],
           [t.version, broker.version],
         ]}

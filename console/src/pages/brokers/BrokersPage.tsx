@@ -7,6 +7,7 @@ import { Answer } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
 import { Count, Unknown } from '../../components/values.tsx';
+import { address } from '../../lib/identity.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/brokers.ts';
 import shared_en from '../../messages/en/shared.ts';
@@ -63,9 +64,9 @@ export function BrokersPage() {
     {
       id: 'address',
       header: t.address,
-      sortBy: it => `${it.host}:${it.port}`,
+      sortBy: address,
       isExtra: true,
-      cell: it => <code>{`${it.host}:${it.port}`}</code>,
+      cell: broker => <code>{address(broker)}</code>,
     },
     { id: 'version', header: t.version, isExtra: true, cell: it => it.version ?? <Unknown /> },
   ];

@@ -1,12 +1,14 @@
 import './quorum.css';
-import { useApi } from '../../api/query.ts';
+import { useApi, useCluster } from '../../api/query.ts';
 import type { Quorum, QuorumReplica } from '../../api/types.ts';
 import { Badge } from '../../components/Badge.tsx';
+import { Causes } from '../../components/Causes.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
 import { Count, Time } from '../../components/values.tsx';
+import { causes, isVoterMismatch } from '../../lib/health.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/quorum.ts';
 import shared_en from '../../messages/en/shared.ts';
@@ -28,6 +30,7 @@ export default function QuorumPage() {
 function Content({ quorum }: { quorum: Quorum }) {
   const t = useTexts({ en, es });
   const { leader, voters, mayFail, replicas } = quorum;
+  const health = useCluster().data?.health;
   const majority = Math.floor(voters.length / 2) + 1;
   const columns: Column<QuorumReplica>[] = [
     { id: 'node', header: t.node, sortBy: it => it.node, cell: it => <NodeChip id={it.node} /> },
@@ -66,6 +69,7 @@ function Content({ quorum }: { quorum: Quorum }) {
         </div>
         <Votes quorum={quorum} majority={majority} />
         <p className="soft small">{t.why}</p>
+        {health && <Causes of={causes(health).filter(isVoterMismatch)} />}
       </section>
       {voters.length % 2 === 0 && <Note tone="info" title={t.even(voters.length)} />}
       <Facts
