@@ -17,20 +17,26 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long the check of one broker may take.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
-/// Waits until the cluster is healthy.
+/// Waits until the cluster is healthy. Every broker is asked in turn, because after a restart the metadata of one
+/// broker can still list another that has not come back.
 ///
 /// # Errors
 /// A node ended, or time is up; then the message says what is missing.
 pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
     let until = Instant::now() + context.timeout_given.unwrap_or(PATIENCE);
-    loop {
-        let missing = missing(cluster, context).await;
-        let missing = missing.unwrap_or_else(|failure| Some(failure.message));
+    let mut ports = cluster.nodes.iter().filter_map(|node| node.port).peekable();
+    while let Some(&port) = ports.peek() {
+        let missing = match tokio::time::timeout(LOOK_MAX, missing(cluster, port, context)).await {
+            Ok(Ok(missing)) => missing,
+            Ok(Err(failure)) => Some(failure.message),
+            Err(_elapsed) => Some(format!("no response on port {port}")),
+        };
         if let Some(dead) = cluster.nodes.iter().find(|node| node.life() == Life::Gone) {
             return Err(dead.ended().into());
         }
         let Some(missing) = missing else {
-            return Ok(());
+            ports.next();
+            continue;
         };
         if Instant::now() >= until {
             let message = format!("the cluster is up but not ready: {missing}");
@@ -39,29 +45,19 @@ pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
         }
         tokio::time::sleep(LOOK_EVERY).await;
     }
+    Ok(())
 }
 
-/// What is still missing, or `None` if the cluster is healthy. Every broker is asked, because after a restart the
-/// metadata of the others can still list a broker that has not come back.
-async fn missing(cluster: &SavedCluster, context: &Context) -> Result<Option<String>> {
+/// What is still missing according to the broker on this port, or `None` if the cluster is healthy.
+async fn missing(cluster: &SavedCluster, port: u16, context: &Context) -> Result<Option<String>> {
+    let mut settings = context.settings.clone();
+    settings.set("bootstrap.servers", &format!("{HOST}:{port}"))?;
+    settings.client.api_timeout = LOOK_MAX;
+    settings.client.request_timeout = LOOK_MAX;
+    settings.client.connect_timeout = LOOK_MAX;
     let security = secure::security_of(cluster)?.unwrap_or_default();
+    let admin = Admin::new(Client::connect_with(settings.client, &security).await?);
     let brokers = cluster.nodes.iter().filter(|node| node.role.is_broker());
-    let ids: Vec<i32> = brokers.clone().map(|node| node.id).collect();
-    for port in brokers.filter_map(|node| node.port) {
-        let mut settings = context.settings.clone();
-        settings.set("bootstrap.servers", &format!("{HOST}:{port}"))?;
-        settings.client.api_timeout = LOOK_MAX;
-        settings.client.request_timeout = LOOK_MAX;
-        settings.client.connect_timeout = LOOK_MAX;
-        let check = async {
-            let admin = Admin::new(Client::connect_with(settings.client, &security).await?);
-            lab::cluster::missing(&admin, &ids).await
-        };
-        match tokio::time::timeout(LOOK_MAX, check).await {
-            Ok(Ok(None)) => {}
-            Ok(missing) => return Ok(missing?),
-            Err(_elapsed) => return Ok(Some(format!("no response on port {port}"))),
-        }
-    }
-    Ok(None)
+    let brokers: Vec<i32> = brokers.map(|node| node.id).collect();
+    Ok(lab::cluster::missing(&admin, &brokers).await?)
 }
