@@ -36,14 +36,14 @@ const reasons: Record<
     meaning:
       'controller.quorum.voters determines the voters only when a cluster is created. Editing it does not merge nodes that have run alone.',
     remedy:
-      'To keep this cluster’s data, start the other controllers with empty data directories and run “kcli quorum add-voter” for each. To join their cluster instead, stop this cluster’s nodes and empty their data directories, which deletes their topics. If you removed the voters on purpose, update controller.quorum.voters.',
+      'If you changed the voters on purpose, update controller.quorum.voters. During a restore, wait for the other controllers. If the nodes ran as separate clusters, keep one: start it first, then start the other nodes with new, empty log.dirs, and run “kcli quorum add-voter” for each.',
   },
   votersDiffer: {
     title: () => 'Warning: the configured voters differ from the quorum',
     meaning:
       'This is expected after a voter was added or removed. The cluster uses the voters that the quorum has stored.',
     remedy:
-      'Update the configuration of every node, or change the quorum with “kcli quorum add-voter” and “remove-voter”. A node that has run alone joins another cluster only with empty data directories.',
+      'Update the configuration of every node, or change the quorum with “kcli quorum add-voter” and “remove-voter”. A node that has run alone joins another cluster only with new, empty log.dirs.',
   },
   partitionOffline: {
     title: count => `Without a leader: ${partitions(count)}`,

@@ -35,14 +35,14 @@ const es: typeof en = {
       meaning:
         'controller.quorum.voters solo determina los votantes al crear el clúster. Editarlo no une nodos que ya han funcionado por separado.',
       remedy:
-        'Para conservar los datos de este clúster, arranca los demás controladores con directorios de datos vacíos y ejecuta «kcli quorum add-voter» para cada uno. Si prefieres unirte a su clúster, detén los nodos de este y vacía sus directorios de datos, lo que borra sus topics. Si quitaste los votantes a propósito, actualiza controller.quorum.voters.',
+        'Si cambiaste los votantes a propósito, actualiza controller.quorum.voters. Durante una restauración, espera a los demás controladores. Si los nodos funcionaron como clústeres separados, conserva uno: arráncalo primero, arranca los demás nodos con log.dirs nuevos y vacíos, y ejecuta «kcli quorum add-voter» para cada uno.',
     },
     votersDiffer: {
       title: () => 'Aviso: los votantes configurados no coinciden con el quórum',
       meaning:
         'Es normal después de añadir o quitar un votante. El clúster usa los votantes que el quórum tiene guardados.',
       remedy:
-        'Actualiza la configuración de todos los nodos, o cambia el quórum con «kcli quorum add-voter» y «remove-voter». Un nodo que ha funcionado solo únicamente puede unirse a otro clúster con los directorios de datos vacíos.',
+        'Actualiza la configuración de todos los nodos, o cambia el quórum con «kcli quorum add-voter» y «remove-voter». Un nodo que ha funcionado solo únicamente puede unirse a otro clúster con log.dirs nuevos y vacíos.',
     },
     partitionOffline: {
       title: count => `Sin líder: ${partitions(count)}`,
