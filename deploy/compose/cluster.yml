@@ -5,9 +5,8 @@ name: raudal-cluster
 
 x-broker: &broker
   image: raudal
-  build:
-    context: ../..
-    dockerfile: deploy/container/Containerfile
+  # The image is built by broker-1 alone, because concurrent builds of one tag collide.
+  pull_policy: never
 
 x-environment: &environment
   CLUSTER_ID: three-brokers
@@ -25,6 +24,9 @@ x-environment: &environment
 services:
   broker-1:
     <<: *broker
+    build:
+      context: ../..
+      dockerfile: deploy/container/Containerfile
     ports: ["127.0.0.1:19092:19092"]
     volumes: ["broker-1:/var/lib/raudal"]
     environment:
