@@ -26,6 +26,8 @@ use crate::run::{Run, Verdict, keeps_all};
 
 /// The time limit of a scenario.
 const AT_MOST: Duration = Duration::from_secs(300);
+/// The time limit of an upgrade, which restarts nodes more than ten times. nextest ends a test after 600 s.
+const UPGRADE_AT_MOST: Duration = Duration::from_secs(540);
 
 type Play =
     for<'a> fn(&'a mut Option<Run>, &'a Target) -> Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
@@ -245,7 +247,12 @@ impl Scenario {
     /// What went wrong, with the path of the folders and the last log lines of the nodes.
     pub async fn play(&self, target: &Target) -> Result<Verdict> {
         let mut run = None;
-        let judged = timeout(AT_MOST, self.judge(&mut run, target)).await;
+        let limit = if self.needs_former {
+            UPGRADE_AT_MOST
+        } else {
+            AT_MOST
+        };
+        let judged = timeout(limit, self.judge(&mut run, target)).await;
         let error = match judged {
             Ok(Ok(verdict)) => {
                 if let (Some(run), true) = (&mut run, keeps_all()) {
@@ -254,7 +261,7 @@ impl Scenario {
                 return Ok(verdict);
             }
             Ok(Err(error)) => format!("{error:#}"),
-            Err(_elapsed) => format!("not over after {AT_MOST:?}"),
+            Err(_elapsed) => format!("not over after {limit:?}"),
         };
         match run {
             None => bail!(error),
