@@ -113,10 +113,11 @@ fuzz: ## every fuzz target for FUZZ_SECONDS each (needs a nightly toolchain)
 	PATH="$$(tests/tools cargo-fuzz):$$PATH" tests/fuzz $(FUZZ_SECONDS)
 
 .PHONY: installed
-installed: quick ## packages, the service, containers, and three machines that become a cluster (root, Debian)
+installed: quick ## packages, the service, containers, the course on two VMs, and three machines that become a cluster (root, Debian)
 	tests/packages/run
 	tests/hosts/service target/quick
 	tests/container/run
+	tests/slides/run target/quick
 	tests/gcp/run
 	tests/hosts/run
 

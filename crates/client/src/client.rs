@@ -21,7 +21,7 @@ use crate::connection::{BrokerConnection, NotOpened, Obstacle};
 use crate::key_type::KeyType;
 use crate::metadata::{Cluster, Hint, Topic};
 use crate::security::Access;
-use crate::{Address, Attempt, Config, Error, LocalRoute, Result, Security};
+use crate::{Address, Attempt, Config, Error, Result, Security};
 
 /// The next bootstrap address is dialled, too, if the one before has not answered for this long.
 const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
@@ -105,26 +105,7 @@ impl Client {
     /// # Cancel safety
     /// Dropping the future closes the connections that it opened.
     pub async fn connect_with(config: Config, security: &Security) -> Result<Self> {
-        Self::connect_via(config, security, None).await
-    }
-
-    /// As [`Client::connect_with`]. With a route, one broker is dialled at a local address instead of its advertised one.
-    ///
-    /// # Errors
-    /// Those of [`Client::connect_with`].
-    ///
-    /// # Cancel safety
-    /// Dropping the future closes the connections that it opened.
-    pub async fn connect_via(
-        config: Config,
-        security: &Security,
-        route: Option<LocalRoute>,
-    ) -> Result<Self> {
-        let access = Access {
-            reroute: route.map(|route| (route.advertised, route.local)),
-            ..security.access().await?
-        };
-        Self::over(config, access).await
+        Self::over(config, security.access().await?).await
     }
 
     /// Another client with the same settings, and connections of its own.
@@ -177,7 +158,7 @@ impl Client {
         Ok(stream)
     }
 
-    async fn over(config: Config, access: Access) -> Result<Self> {
+    pub(crate) async fn over(config: Config, access: Access) -> Result<Self> {
         let bootstrap = open_bootstrap(&config, &access).await?;
         let client = Self {
             inner: Arc::new(Inner {

@@ -9,7 +9,8 @@ use protocol::Str;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::{Address, Client};
+use crate::security::Access;
+use crate::{Address, Client, Config, Result, Security};
 
 /// A machine reaches its own address at once, if it does at all.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -55,6 +56,27 @@ impl LocalRoute {
     #[must_use]
     pub fn advertised(&self) -> &Address {
         &self.advertised
+    }
+}
+
+impl Client {
+    /// As [`Client::connect_with`]. With a route, one broker is dialled at a local address instead of its advertised one.
+    ///
+    /// # Errors
+    /// Those of [`Client::connect_with`].
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the connections that it opened.
+    pub async fn connect_via(
+        config: Config,
+        security: &Security,
+        route: Option<LocalRoute>,
+    ) -> Result<Self> {
+        let access = Access {
+            reroute: route.map(|route| (route.advertised, route.local)),
+            ..security.access().await?
+        };
+        Self::over(config, access).await
     }
 }
 

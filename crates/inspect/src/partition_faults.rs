@@ -35,12 +35,16 @@ impl PartitionFaultKind {
         } else {
             "topics have"
         };
-        let partitions = match self {
+        format!("{count} more {topics} {}", self.plural())
+    }
+
+    /// What partitions with this fault are called.
+    pub(crate) const fn plural(self) -> &'static str {
+        match self {
             Self::Offline => "partitions without a leader",
             Self::UnderMinIsr => "partitions under min.insync.replicas",
             Self::UnderReplicated => "under-replicated partitions",
-        };
-        format!("{count} more {topics} {partitions}")
+        }
     }
 }
 

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use crate::controllers::{LOSS, REMEDY};
 use crate::missing::Missing;
-use crate::partition_faults::{self, PartitionFault};
+use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
 use crate::{Look, brokers};
 
@@ -100,6 +100,19 @@ pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
         reasons.push(Reason::new(kind.code(), message).blames(brokers));
     }
     reasons.extend(internal.iter().map(|faults| of_partitions(faults)));
+    // A topic's reason has only the code of its worst fault, and scripts look for the code of each kind.
+    for kind in [
+        PartitionFaultKind::UnderMinIsr,
+        PartitionFaultKind::UnderReplicated,
+    ] {
+        let faults = || topics.iter().flatten().filter(|fault| fault.kind == kind);
+        if faults().next().is_some() && reasons.iter().all(|reason| reason.code != kind.code()) {
+            let message = format!("{} in these topics: {}", kind.plural(), faults().count());
+            reasons.push(
+                Reason::new(kind.code(), message).blames(partition_faults::brokers(faults())),
+            );
+        }
+    }
     reasons
 }
 
@@ -310,8 +323,10 @@ mod tests {
                 "topic _schemas: partition 0 has no leader (fenced: broker 3)",
                 "topic __consumer_offsets: partitions 0, 1, 2, 3, 4, 5, 6, 7 and 42 more are \
                  under-replicated (out of sync: broker 3)",
+                "partitions under min.insync.replicas in these topics: 1",
             ]
         );
+        assert_eq!(reasons[5].code, "partitionUnderMinIsr");
         assert_eq!(reasons[1].code, "partitionOffline");
         assert_eq!(reasons[2].code, "partitionUnderReplicated");
     }

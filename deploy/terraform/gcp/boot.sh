@@ -51,6 +51,7 @@ AssertPathIsMountPoint=$data
 
 [Service]
 ExecCondition=/bin/grep --quiet "$config_header" $config
+ExecStartPost=+/bin/rm -f $former_config
 END
   systemctl daemon-reload
 }
@@ -69,7 +70,8 @@ END
 }
 
 install_file() {
-  DEBIAN_FRONTEND=noninteractive apt-get install --yes -o DPkg::Lock::Timeout=600 -o DPkg::Options::=--force-confold "$1"
+  DEBIAN_FRONTEND=noninteractive apt-get install --yes --allow-downgrades -o DPkg::Lock::Timeout=600 \
+    -o DPkg::Options::=--force-confold "$1"
 }
 
 install_package() {

@@ -18,7 +18,10 @@ const BINARY: &[&str] = &[
 ];
 
 /// What released versions have left on disks, for tests that open it.
-const STORED: &[&str] = &["crates/controller/src/quorum/durable/former/b28b05f/"];
+const STORED: &[&str] = &[
+    "crates/controller/src/quorum/durable/former/b28b05f/",
+    "crates/raudal/tests/e2e/released/",
+];
 
 pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
     let mut complaints = Vec::new();

@@ -73,6 +73,7 @@ pub(crate) async fn register(
     deadline: Duration,
 ) -> Result<Registered, rpc::Error> {
     let deadline = Instant::now() + deadline;
+    let mut has_told = false;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
         let mut asking = pin!(controllers.register(registration, left));
@@ -89,7 +90,12 @@ pub(crate) async fn register(
         if !answer.as_ref().is_err_and(is_taken) || Instant::now() + TAKEN_PAUSE >= deadline {
             return answer;
         }
-        info!("a former process of this broker still has its session; asking again");
+        if !std::mem::replace(&mut has_told, true) {
+            info!(
+                "another process is registered with this broker's id; waiting for its session to end. If that is \
+                 another broker, give each one its own node.id or broker.id"
+            );
+        }
         sleep(TAKEN_PAUSE).await;
     }
 }

@@ -77,6 +77,20 @@ pub(super) fn configured_voters(look: &Look) -> Vec<Finding> {
     let Some(mismatches) = look.voter_mismatches() else {
         return Vec::new();
     };
+    let mut unread = look.up();
+    unread.retain(|id| !look.quorum_configs.contains_key(id));
+    if mismatches.is_empty() && !unread.is_empty() {
+        let ids: Vec<String> = unread.iter().map(ToString::to_string).collect();
+        let text = format!(
+            "the configuration could not be read on these brokers: {}",
+            ids.join(", ")
+        );
+        return vec![Finding::warn(
+            CHECK,
+            text,
+            "run kcli cluster doctor again when they respond",
+        )];
+    }
     if mismatches.is_empty() {
         let text = "the brokers' configurations agree with the quorum";
         return vec![Finding::ok(CHECK, text)];
