@@ -132,10 +132,10 @@ impl Connection {
         }
     }
 
-    /// Puts all bytes back that were read.
+    /// Puts all bytes back that were read, in front of those that were put back earlier and have not been read yet.
     #[must_use]
     pub fn put_back(self, read: Bytes) -> Self {
-        debug_assert!(self.read.is_empty(), "there is more in front");
+        let read = [read, self.read].concat().into();
         Self { read, ..self }
     }
 }
@@ -290,5 +290,18 @@ mod tests {
         assert!(began.elapsed() >= PATIENCE * 3 / 2 && began.elapsed() < PATIENCE * 2);
         far.release();
         assert_eq!(std::sync::Arc::strong_count(&held), 1);
+    }
+
+    #[tokio::test]
+    async fn bytes_that_are_put_back_twice_keep_their_order() -> io::Result<()> {
+        let (socket, _) = tokio::io::duplex(1);
+        let mut connection = Connection::from(socket).put_back("abcd".into());
+        let mut start = [0; 2];
+        connection.read_exact(&mut start).await?;
+        let mut connection = connection.put_back(Bytes::copy_from_slice(&start));
+        let mut all = String::new();
+        connection.read_to_string(&mut all).await?;
+        assert_eq!(all, "abcd");
+        Ok(())
     }
 }
