@@ -107,7 +107,7 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<Translati
     for (name, text) in file.iter() {
         match config::key(Scope::Broker, name) {
             Some(key) if !key.is_sensitive() => {
-                translation.overrides.push(format!("{name}={text}"))
+                translation.overrides.push(format!("{name}={text}"));
             }
             _ if ["dataDir", "clientPort", "clientPortAddress"].contains(&name) => {}
             _ => ignored.push(name),

@@ -221,7 +221,7 @@ async fn a_subject_has_the_access_rules_of_its_topic() {
     assert_eq!(proxy.get("/topics").await.json(), json!(["pagos"]));
     assert_eq!(
         proxy
-            .get("/topics/pagos/partitions/0/records?offset=0")
+            .get("/topics/pagos/partitions/0/records?offset=0&timeout=30000")
             .await
             .status,
         403
