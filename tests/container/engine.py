@@ -8,6 +8,7 @@ import subprocess
 PACKAGES = ["podman", "crun", "netavark", "aardvark-dns", "iptables"]
 
 # Limits as low as this process's own, and no control groups: neither can be had everywhere.
+# Networks are kept in the host's own /run: in the machine's /etc, hosts that start together would race to create one.
 # A bridge takes the lowest hardware address of its containers, so it changes as they come and go. A container that
 # remembers the former one for the usual 15 to 45 s reaches no server of names meanwhile.
 CONTAINERS = """\
@@ -17,6 +18,7 @@ default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 default_sysctls = ["net.ipv4.neigh.eth0.base_reachable_time_ms=500", "net.ipv4.neigh.eth0.delay_first_probe_time=1"]
 [network]
 network_backend = "netavark"
+network_config_dir = "/run/containers/networks"
 [engine]
 cgroup_manager = "cgroupfs"
 runtime = "crun"
