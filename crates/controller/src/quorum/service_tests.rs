@@ -12,7 +12,7 @@ use rpc::proto::quorum::v1::{
 use rpc::transport::{TransportConfig, in_process, serve};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
-use types::DirectoryId;
+use types::{DirectoryId, NodeId};
 
 use super::durable::MemoryStore;
 use super::node_tests::{alone, start};
@@ -21,7 +21,7 @@ use super::*;
 
 const FAR: u64 = (1 << 62) + 1;
 
-/// A lone voter of the cluster `cluster`, and the way to it.
+/// A lone voter of the cluster `cluster` that knows node 3 as an observer, and the way to it.
 async fn serving() -> (Quorum, QuorumClient<Channel>) {
     serving_on(&Arc::new(MemoryStore::default())).await
 }
@@ -32,6 +32,15 @@ async fn serving_on(store: &Arc<MemoryStore>) -> (Quorum, QuorumClient<Channel>)
         ..alone()
     };
     let quorum = start(store, config).await;
+    quorum.catch_up().await.expect("a lone voter");
+    let observer = VoterNode {
+        address: "127.0.0.1:0".to_owned(),
+        directory_id: directory_id(3),
+    };
+    while quorum.members().len() < 2 {
+        change::on_wish(quorum.local(), NodeId(3), observer.clone(), false).await;
+        tokio::task::yield_now().await;
+    }
     let (connector, incoming) = in_process();
     let mut routes = tonic::service::Routes::builder();
     routes.add_service(quorum.service());
@@ -125,6 +134,21 @@ async fn a_voter_refuses_to_vote_in_the_name_of_another_disk() {
         let refused = refused.expect_err("not this voter");
         assert_eq!(refused.code(), Code::FailedPrecondition);
     }
+    assert!(quorum.leadership().term < 99);
+    quorum.shutdown().await;
+}
+
+#[tokio::test]
+async fn a_lone_voter_takes_no_snapshot_from_a_node_that_it_does_not_know() {
+    let (quorum, mut client) = serving().await;
+    let data = rpc::batch::encode(metadata::snapshot(&metadata::MetadataImage::empty()));
+    let mut head = head(data.len() as u64);
+    head.envelope.as_mut().expect("an envelope").from_node_id = 4;
+    let refused = install(&mut client, vec![Part::Head(head), Part::Data(data)]).await;
+    assert_eq!(
+        refused.expect_err("refused").code(),
+        Code::FailedPrecondition
+    );
     assert!(quorum.leadership().term < 99);
     quorum.shutdown().await;
 }
