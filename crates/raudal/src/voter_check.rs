@@ -1,5 +1,5 @@
 //! Reports at each start when the configured voters differ from the stored ones, so that nodes which each ran alone do
-//! not go on as separate clusters under one configuration.
+//! not continue as separate clusters under one configuration.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -10,7 +10,7 @@ use config::Properties;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::names::KAFKA_VERSION;
-use super::zookeeper::{self, Translation};
+use super::zookeeper::{self, ZooKeeperTranslation};
 use crate::cmd::dev;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
@@ -154,7 +154,7 @@ fn read_properties(path: &Path) -> Result<Properties> {
     Properties::parse(&text).map_err(|error| Failure::failed(error.to_string()).at(&path.display()))
 }
 
-fn apply(translation: &Translation, command: &mut Command) {
+fn apply(translation: &ZooKeeperTranslation, command: &mut Command) {
     translation.notes.iter().for_each(|line| note(line));
     for setting in &translation.overrides {
         command.args(["--override", setting]);

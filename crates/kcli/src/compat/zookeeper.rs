@@ -61,7 +61,7 @@ const SHARED_KEYS: [&str; 2] = ["default.replication.factor", "num.partitions"];
 
 /// What a file becomes.
 #[derive(Debug, Default)]
-pub(super) struct Translation {
+pub(super) struct ZooKeeperTranslation {
     /// Each is a `key=value` for `--override`.
     pub(super) overrides: Vec<String>,
     /// Lines for the user.
@@ -69,7 +69,7 @@ pub(super) struct Translation {
 }
 
 /// Translates a `zookeeper.properties`. Keys of Kafka's in it are passed on to the controller.
-pub(super) fn controller(file: &Properties, host_name: &str) -> Result<Translation> {
+pub(super) fn controller(file: &Properties, host_name: &str) -> Result<ZooKeeperTranslation> {
     let is_unsupported = |key: &&str| UNSUPPORTED_PREFIXES.iter().any(|p| key.starts_with(p));
     if let Some(key) = file.iter().map(|(key, _)| key).find(is_unsupported) {
         let reason =
@@ -100,7 +100,7 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<Translati
     }
     .to_owned();
     let advertised = Endpoint { host, port };
-    let mut translation = Translation::default();
+    let mut translation = ZooKeeperTranslation::default();
     // The broker on the same machine needs the console's port.
     translation.overrides.push("http.listeners=".to_owned());
     let mut ignored = Vec::new();
@@ -130,9 +130,9 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<Translati
 
 /// Translates a broker's file, and waits until the controller at `zookeeper.connect` answers. A file without that key
 /// needs no translation.
-pub(super) fn connect_broker(file: &Properties) -> Result<Translation> {
+pub(super) fn connect_broker(file: &Properties) -> Result<ZooKeeperTranslation> {
     let Some(connect) = value(file, CONNECT) else {
-        return Ok(Translation::default());
+        return Ok(ZooKeeperTranslation::default());
     };
     let (endpoint, translation) = broker(file, connect)?;
     let timeout = match number(file, "zookeeper.connection.timeout.ms")? {
@@ -167,7 +167,7 @@ pub(super) fn connect_broker(file: &Properties) -> Result<Translation> {
 }
 
 /// The controller's address, and the translation of a broker's file.
-fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, Translation)> {
+fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTranslation)> {
     if let Some(key) = [
         "process.roles",
         "controller.quorum.voters",
@@ -216,7 +216,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, Translation)> {
             _ => "move the line to zookeeper.properties, and restart zookeeper-server-start.sh",
         }));
     }
-    let mut translation = Translation::default();
+    let mut translation = ZooKeeperTranslation::default();
     translation
         .overrides
         .push("process.roles=broker".to_owned());

@@ -11,7 +11,7 @@ use crate::failure::{Failure, Result};
 
 /// A validated change of a cluster's configuration.
 #[derive(Debug)]
-pub(super) struct Reconfiguration {
+pub(super) struct ClusterReconfiguration {
     before: Vec<NodeConfig>,
     after: Vec<NodeConfig>,
 }
@@ -23,7 +23,7 @@ struct NodeConfig {
     text: String,
 }
 
-impl Reconfiguration {
+impl ClusterReconfiguration {
     /// Plans the change, and has the server validate it. Returns `None` if the cluster has these options already.
     ///
     /// # Errors

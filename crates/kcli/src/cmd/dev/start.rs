@@ -8,7 +8,7 @@ use lab::cluster::{Life, SavedCluster};
 use super::layout::replicas;
 use super::options::ClusterOptions;
 use super::place::{Place, dir_of};
-use super::reconfigure::Reconfiguration;
+use super::reconfigure::ClusterReconfiguration;
 use super::{binary, conflict, health, secure, show};
 use crate::context::Context;
 use crate::failure::Result;
@@ -49,7 +49,7 @@ impl Start {
             cluster.binary = binary::find(self.raudal.as_deref())?;
         }
         conflict::check(&cluster, &self.options, &self.place)?;
-        let reconfiguration = Reconfiguration::plan(&cluster, &self.options, context)?;
+        let reconfiguration = ClusterReconfiguration::plan(&cluster, &self.options, context)?;
         if context.is_dry_run {
             if reconfiguration.is_some() {
                 context.remark("the cluster would be restarted with the new options");

@@ -91,13 +91,13 @@ pub(super) async fn resume(one: &OneNode, context: &Context) -> Result {
 /// `kcli dev stop`.
 pub(super) async fn stop(stop: &Stop, context: &Context) -> Result {
     let cluster = stop.place.find()?;
-    let patience = context.timeout_given.unwrap_or(STOP_PATIENCE);
+    let timeout = context.timeout_given.unwrap_or(STOP_PATIENCE);
     let chosen = stop.node.map(|id| cluster.node(id)).transpose()?;
     match chosen {
         Some(node) if node.life() == Life::Gone => return Err(Error::Down { node: node.id }.into()),
         _ if context.is_dry_run => {}
-        Some(node) => cluster.stop(&[node], patience).await?,
-        None => cluster.stop_all(patience).await?,
+        Some(node) => cluster.stop(&[node], timeout).await?,
+        None => cluster.stop_all(timeout).await?,
     }
     show::print(&cluster, context)
 }
@@ -109,8 +109,8 @@ pub(super) async fn restart(restart: &Restart, context: &Context) -> Result {
     if context.is_dry_run {
         return show::print(&cluster, context);
     }
-    let patience = context.timeout_given.unwrap_or(STOP_PATIENCE);
-    cluster.stop(&[node], patience).await?;
+    let timeout = context.timeout_given.unwrap_or(STOP_PATIENCE);
+    cluster.stop(&[node], timeout).await?;
     cluster.start(restart.node.node)?;
     let is_whole = cluster.nodes.iter().all(|node| node.life() != Life::Gone);
     if !restart.no_wait && is_whole {

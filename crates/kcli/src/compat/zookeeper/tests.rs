@@ -12,7 +12,7 @@ fn parse(text: &str) -> Properties {
 }
 
 /// The configuration that the server gets.
-fn configure(mut properties: Properties, translation: &Translation) -> ServerConfig {
+fn configure(mut properties: Properties, translation: &ZooKeeperTranslation) -> ServerConfig {
     for text in &translation.overrides {
         properties.set_override(text).expect("key=value");
     }
@@ -23,7 +23,7 @@ fn configure(mut properties: Properties, translation: &Translation) -> ServerCon
     ServerConfig::new(properties, &surroundings).unwrap_or_else(|problems| panic!("{problems}"))
 }
 
-fn translate_broker(more: &str) -> Result<Translation> {
+fn translate_broker(more: &str) -> Result<ZooKeeperTranslation> {
     let file = parse(&format!("{BROKER}{more}"));
     let connect = value(&file, CONNECT).expect("it is set");
     broker(&file, connect).map(|(_, translation)| translation)
