@@ -61,6 +61,19 @@ struct BadLogDir {
 }
 
 impl Health {
+    /// Adds a reason if fewer than `expected` brokers are up. The cluster cannot know of a broker that has never
+    /// registered.
+    pub fn expect_brokers(&mut self, expected: usize) {
+        let count = self.brokers_up.len();
+        if count < expected {
+            let message = format!("only {count} of {expected} expected brokers are up");
+            self.troubles.insert(0, message.clone());
+            self.reasons
+                .insert(0, Reason::new("brokersMissing", message));
+            self.is_healthy = false;
+        }
+    }
+
     /// Judges a snapshot.
     #[must_use]
     pub fn of(look: &Look, now_ms: i64) -> Self {
@@ -176,6 +189,16 @@ mod tests {
         );
         assert!(health.reasons[0].remedy.is_some());
         assert_eq!(reasons::all(&look, 0), []);
+    }
+
+    #[test]
+    fn fewer_brokers_than_expected_are_unhealthy() {
+        let mut health = Health::of(&testing::look(&[], Vec::new()), 0);
+        health.expect_brokers(3);
+        assert!(health.is_healthy);
+        health.expect_brokers(4);
+        assert!(!health.is_healthy);
+        assert_eq!(health.troubles, ["only 3 of 4 expected brokers are up"]);
     }
 
     #[test]

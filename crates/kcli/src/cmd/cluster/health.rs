@@ -14,9 +14,11 @@ use crate::when;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster health                      exit code 0 if all is well, 10 if not
-  kcli cluster health --wait 60s           give it a minute, also to come up at all
-  kcli cluster health --watch              a line whenever it changes; Ctrl-C ends
+  kcli cluster health                         exit code 0 if all is well, 10 if not
+  kcli cluster health --wait 60s              give it a minute, also to come up at all
+  kcli cluster health --wait 5m --min-brokers 3
+                                              a new cluster: also wait for all its brokers
+  kcli cluster health --watch                 a line whenever it changes; Ctrl-C ends
   kcli cluster health -o json | jq .reasons";
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -27,6 +29,9 @@ pub(crate) struct Health {
     /// Wait up to this time for the cluster to become healthy
     #[arg(long, value_name = "TIME", value_parser = when::duration)]
     wait: Option<Duration>,
+    /// Fail unless this many brokers are up; a new cluster does not know of brokers that have not registered yet
+    #[arg(long, value_name = "COUNT", conflicts_with = "watch")]
+    min_brokers: Option<usize>,
     /// Check again and again, and print a line when the result changes
     #[arg(
         long,
@@ -48,7 +53,7 @@ pub(crate) async fn run(health: &Health, context: &Context) -> Result {
     let until = Instant::now() + health.wait.unwrap_or_default();
     let health = loop {
         let is_last = Instant::now() + LOOK_EVERY >= until;
-        let pause = match look(context).await {
+        let pause = match look(context, health.min_brokers).await {
             Ok((health, _)) if health.is_healthy || is_last => break health,
             Ok((_, pause)) => pause.min(until.saturating_duration_since(Instant::now())),
             // A cluster that is still starting does not answer yet.
@@ -81,13 +86,12 @@ pub(crate) async fn run(health: &Health, context: &Context) -> Result {
 }
 
 /// The result, and the least pause before the next look.
-async fn look(context: &Context) -> Result<(inspect::Health, Duration)> {
+async fn look(context: &Context, brokers: Option<usize>) -> Result<(inspect::Health, Duration)> {
     let admin = context.admin().await?;
     let look = Look::take(&admin).await?;
-    Ok((
-        inspect::Health::of(&look, context.now_ms()),
-        pause_after(&look),
-    ))
+    let mut health = inspect::Health::of(&look, context.now_ms());
+    health.expect_brokers(brokers.unwrap_or(0));
+    Ok((health, pause_after(&look)))
 }
 
 /// A look costs its broker about 2 µs for each partition. Ten times as long a pause keeps that from slowing it down.
