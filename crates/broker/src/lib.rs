@@ -40,6 +40,7 @@ mod peers;
 mod producer_ids;
 mod random_id;
 mod recently_lost;
+mod recovery;
 mod replica;
 mod response_budget;
 mod schema_registry;

@@ -44,6 +44,19 @@ pub(crate) fn missing(partition: &TopicPartition, offsets: &[Range<Offset>]) -> 
     of_partition(Code::RecordsMissing, partition, message, details)
 }
 
+/// A log with these offsets was renamed to a stray. `None` if it has no records.
+pub(crate) fn set_aside(
+    broker: NodeId,
+    partition: &TopicPartition,
+    offsets: &Range<Offset>,
+) -> Option<Event> {
+    let (first, count) = (offsets.start, offsets.end - offsets.start);
+    let message =
+        format!("broker {broker} is not a replica, and has set aside a log with {count} offsets");
+    let details = json!({ "broker": broker.0, "count": count, "firstOffset": first });
+    (count > 0).then(|| of_partition(Code::LogSetAside, partition, message, details))
+}
+
 /// What a start has found in the logs. Errors name paths, so their texts stay in the log.
 pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> Vec<Event> {
     let mut events = Vec::new();
@@ -69,6 +82,8 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
         let details = json!({ "cutBytes": recovery.cut_bytes, "after": recovery.cut_at_offset });
         events.push(of_partition(Code::LogRepaired, partition, message, details));
     }
+    let displaced = report.displaced.iter();
+    events.extend(displaced.filter_map(|(name, offsets)| set_aside(broker, name, offsets)));
     for (partition, _error) in &report.failed {
         let message = format!("the log cannot be opened on broker {broker}, whose log says why");
         events.push(of_partition(

@@ -35,6 +35,7 @@ use crate::partitions::Partitions;
 use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
 use crate::recently_lost::RecentlyLost;
+use crate::recovery::BrokerRecovery;
 use crate::replica::Replication;
 use crate::response_budget::ResponseBudget;
 use crate::schema_registry::SchemaHost;
@@ -121,6 +122,7 @@ pub(crate) struct BrokerState {
     pub(crate) applying: Mutex<()>,
     pub(crate) troubled: Arc<Troubled>,
     pub(crate) unclaimed: Unclaimed,
+    pub(crate) recovery: BrokerRecovery,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) audit: Audit,
     pub(crate) usage: Usage,
@@ -199,6 +201,7 @@ impl BrokerState {
             applying: Mutex::default(),
             troubled: Arc::default(),
             unclaimed: Unclaimed::default(),
+            recovery: BrokerRecovery::default(),
             audit: Audit::default(),
             measured: Measured::new(options.metrics),
             cluster_id: options.cluster_id.unwrap_or_default(),

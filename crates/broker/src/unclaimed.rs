@@ -21,6 +21,11 @@ impl Unclaimed {
         self.0.lock().insert(partition, name);
     }
 
+    /// Whether a folder of the partition was found, even if its log could not be opened.
+    pub(crate) fn has(&self, partition: PartitionKey) -> bool {
+        self.0.lock().contains_key(&partition)
+    }
+
     /// The partition is this broker's now, or is decided without it.
     pub(crate) fn take(&self, partition: PartitionKey) -> Option<TopicPartition> {
         self.0.lock().remove(&partition)

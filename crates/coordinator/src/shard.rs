@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::Delta;
+use metadata::{Delta, MetadataImage};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use protocol::records::Outcome;
 use types::{ErrorCode, Offset, PartitionIndex, ProducerId};
@@ -117,6 +117,13 @@ impl Shard {
     #[must_use]
     pub fn may_give(&self) -> bool {
         self.is_active() && self.places.is_some_and(|places| places.have_moved())
+    }
+
+    /// Marks the offsets of partitions that their topic does not have, which a restore of older metadata leaves behind.
+    /// They are deleted as soon as the shard serves: a partition that is added again starts at offset 0. Call this after
+    /// the replay, with an image that is not older than this broker's election.
+    pub fn find_orphaned_offsets(&mut self, image: &MetadataImage) {
+        self.offsets.find_orphans(image);
     }
 
     /// One record of the log, in the order of offsets.
@@ -400,7 +407,10 @@ impl Shard {
         for (id, group) in &mut self.groups {
             group.on_loaded(id, &mut env);
         }
-        let deadline = at.now.monotonic + at.settings.offsets_retention_check_interval;
+        let mut deadline = at.now.monotonic;
+        if !self.offsets.has_orphans() {
+            deadline += at.settings.offsets_retention_check_interval;
+        }
         env.timers.arm(offsets::sweep_timer(), deadline);
         assert!(out.records.is_empty() && out.answers.is_empty());
     }

@@ -75,6 +75,7 @@ codes! {
     LeaderLost "leaderLost" Error false "A partition has no leader.";
     LogOffline "logOffline" Error false "The log of a replica cannot be opened.";
     LogRepaired "logRepaired" Warning false "Unfinished records at the end of a replica were cut off at a start.";
+    LogSetAside "logSetAside" Warning false "A broker has set a log with records aside, because it is not a replica of that partition.";
     LogTruncated "logTruncated" Warning false "A follower cut its log back to agree with its leader's.";
     LogsRecovered "logsRecovered" Warning false "A broker has checked its logs after an unclean stop.";
     PartitionsAdded "partitionsAdded" Info true "A topic has more partitions.";

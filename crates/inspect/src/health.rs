@@ -107,7 +107,7 @@ impl Health {
                 .collect(),
             margin: reasons::margin(quorum, now_ms),
         });
-        let missing = look.missing.iter().map(|it| MissingRecords {
+        let missing = look.data_loss.missing.iter().map(|it| MissingRecords {
             broker: it.broker,
             topic: it.partition.topic.to_string(),
             partition: it.partition.partition,

@@ -13,7 +13,7 @@ use futures_util::future::{join, join_all, join3};
 use types::{ErrorCode, NodeId, TopicPartition};
 
 use crate::controllers::{self, Silent, Untold};
-use crate::missing::{self, Missing};
+use crate::missing::{self, ClusterDataLoss};
 use crate::topics::is_internal;
 use crate::{RAUDAL_VERSION, State, min_isr, quorum_configs};
 
@@ -37,8 +37,8 @@ pub struct Look {
     pub quorum: Option<Result<QuorumDescription, Untold>>,
     /// Log directories by live broker, or why they could not be described.
     pub log_dirs: BTreeMap<i32, Result<Vec<LogDir>, Untold>>,
-    /// Records that replicas have lost.
-    pub missing: Vec<Missing>,
+    /// Records that brokers have lost or discarded.
+    pub data_loss: ClusterDataLoss,
     /// The quorum settings by live broker. Empty for Apache Kafka, and if the user may not describe configs.
     pub quorum_configs: BTreeMap<i32, Quorum>,
 }
@@ -75,17 +75,21 @@ impl Look {
         // Apache Kafka has no audit service, and its static quorum is always the configured one.
         let of_raudal = async {
             if !is_raudal(admin, within).await {
-                return (Vec::new(), BTreeMap::new());
+                return (ClusterDataLoss::default(), BTreeMap::new());
             }
-            let missing = missing::records(admin, &cluster, &topics, within);
-            join(missing, quorum_configs::of_brokers(admin, &cluster, within)).await
+            let data_loss = missing::data_loss(admin, &cluster, &topics, within);
+            join(
+                data_loss,
+                quorum_configs::of_brokers(admin, &cluster, within),
+            )
+            .await
         };
         let of_brokers = join3(
             min_isr::of_topics(admin, &names),
             log_dirs(admin, &cluster, within),
             Box::pin(of_raudal),
         );
-        let ((min_isrs, log_dirs, (missing, quorum_configs)), (adding, quorum)) =
+        let ((min_isrs, log_dirs, (data_loss, quorum_configs)), (adding, quorum)) =
             join(of_brokers, of_controllers).await;
         let is_undecided = match &quorum {
             None => false,
@@ -109,7 +113,7 @@ impl Look {
             adding,
             quorum,
             log_dirs,
-            missing,
+            data_loss,
             quorum_configs,
         })
     }

@@ -1,12 +1,15 @@
-//! Asks each broker which records its replicas have lost because segment files were removed.
+//! Asks each broker which records it has lost or discarded, and why partitions cannot be recovered.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use client::Admin;
 use client::admin::ClusterDescription;
 use client::metadata::Cluster;
 use futures_util::future::join_all;
-use types::{Offset, TopicPartition};
+use rpc::audit::MissingRecords;
+use tokio::time::timeout;
+use types::{LeaderEpoch, Offset, TopicPartition};
 
 use crate::audit::audit_service;
 
@@ -26,41 +29,97 @@ pub struct Missing {
     pub end_offset: Offset,
 }
 
-/// The missing records on all live brokers, in order of partition. The brokers must be Raudal's. Where there is an
-/// authorizer, they respond only to users who may audit.
-pub(crate) async fn records(
+/// What the live brokers know about lost records.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ClusterDataLoss {
+    /// Records whose segment files were removed, in order of partition.
+    pub missing: Vec<Missing>,
+    /// Records that a broker has truncated or set aside, and that the partition's leader does not have.
+    pub discarded: Vec<Missing>,
+    /// Why the controller leaves partitions without a complete replica offline.
+    pub recovery_blockers: Vec<String>,
+}
+
+/// Asks all live brokers, which must be Raudal's. Where there is an authorizer, they respond only to users who may audit.
+pub(crate) async fn data_loss(
     admin: &Admin,
     cluster: &ClusterDescription,
     topics: &Cluster,
     within: Duration,
-) -> Vec<Missing> {
+) -> ClusterDataLoss {
     let within = within.min(ANSWER_WITHIN);
     let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
-    let asked = up.map(|broker| async {
+    let requests = up.map(|broker| async {
         let broker = &broker.broker;
         let service = audit_service(admin.client(), &broker.address);
-        let answer = tokio::time::timeout(within, service.missing(within)).await;
-        match answer {
-            Ok(Ok(missing)) => missing.into_iter().map(|it| (broker.id, it)).collect(),
-            answer => {
-                tracing::debug!(broker = broker.id, ?answer, "missing records are not told");
-                Vec::new()
+        match timeout(within, service.data_loss(within)).await {
+            Ok(Ok(report)) => Some((broker.id, report)),
+            response => {
+                tracing::debug!(
+                    broker = broker.id,
+                    ?response,
+                    "lost records are not reported"
+                );
+                None
             }
         }
     });
-    let told = join_all(asked).await.into_iter().flatten();
-    let named = told.filter_map(|(broker, missing)| {
-        let id = missing.partition.topic_id.0;
-        // The topic was deleted in between.
-        let topic = topics.topics.values().find(|topic| topic.id == id)?;
+    let names: HashMap<_, _> = (topics.topics.values())
+        .map(|topic| (topic.id, &*topic.name))
+        .collect();
+    // The records of a deleted topic are left out.
+    let named = |broker, records: MissingRecords| {
+        let topic = names.get(&records.partition.topic_id.0)?;
         Some(Missing {
-            partition: TopicPartition::new(&*topic.name, missing.partition.partition),
+            partition: TopicPartition::new(*topic, records.partition.partition),
             broker,
-            from_offset: missing.from_offset,
-            end_offset: missing.end_offset,
+            from_offset: records.from_offset,
+            end_offset: records.end_offset,
         })
-    });
-    let mut all: Vec<_> = named.collect();
-    all.sort();
-    all
+    };
+    let mut loss = ClusterDataLoss::default();
+    let mut discarded = Vec::new();
+    for (broker, report) in join_all(requests).await.into_iter().flatten() {
+        let missing = report.missing.into_iter();
+        (loss.missing).extend(missing.filter_map(|records| named(broker, records)));
+        let notes = report.discarded.into_iter();
+        discarded
+            .extend(notes.filter_map(|(records, epoch)| Some((named(broker, records)?, epoch))));
+        // All brokers have them from the controller, but not from the same moment.
+        if loss.recovery_blockers.is_empty() {
+            loss.recovery_blockers = report.recovery_blockers;
+        }
+    }
+    let checks = discarded
+        .into_iter()
+        .map(|(records, last_epoch)| async move {
+            let is_copied =
+                timeout(within, is_on_leader(admin, topics, &records, last_epoch)).await;
+            (is_copied != Ok(true)).then_some(records)
+        });
+    loss.discarded = join_all(checks).await.into_iter().flatten().collect();
+    loss.discarded.sort();
+    loss.missing.sort();
+    loss
+}
+
+/// Whether the partition's leader confirms that it has, or has deleted, the records that end in `last_epoch`.
+async fn is_on_leader(
+    admin: &Admin,
+    topics: &Cluster,
+    records: &Missing,
+    last_epoch: LeaderEpoch,
+) -> bool {
+    let name = &records.partition;
+    let topic = topics.topics.get(&name.topic);
+    let partition = topic.and_then(|topic| topic.partition(name.partition));
+    let Some(partition) = partition.filter(|found| found.has_leader() && last_epoch.is_known())
+    else {
+        return false;
+    };
+    let end = admin
+        .client()
+        .epoch_end(name, partition, last_epoch.0)
+        .await;
+    end.is_ok_and(|end| end >= records.end_offset)
 }

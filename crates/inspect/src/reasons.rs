@@ -20,6 +20,11 @@ const NAMED_TOPICS_MAX: usize = 20;
 /// This many replicas with missing records are named, and the others are counted.
 const NAMED_REPLICAS_MAX: usize = 10;
 
+const RECOVERY_REMEDY: &str = "start all brokers; if that is not enough or they cannot come back, `kcli partition \
+                               elect-unclean TOPIC` elects the most complete live replica, and may lose records";
+const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` folder, which `kcli debug dump-log --events` \
+                                reads; to accept the loss, remove the folder `discarded` from that broker's log directories";
+
 /// A reason why the cluster is unhealthy, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Reason {
@@ -76,7 +81,7 @@ impl Reason {
 
 /// The reasons of all nodes, then one for each faulty partition. Commands that restart nodes use these, because they
 /// need to know which node each fault is due to. Voter mismatches are left out: a restart is how a corrected
-/// configuration takes effect.
+/// configuration takes effect. So are discarded records, which a restart does not affect.
 pub fn all(look: &Look, now_ms: i64) -> Vec<Reason> {
     let mut reasons = of_nodes(look, now_ms);
     let topics = partition_faults::by_topic(look);
@@ -89,6 +94,19 @@ pub fn all(look: &Look, now_ms: i64) -> Vec<Reason> {
 pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
     let mut reasons = of_nodes(look, now_ms);
     let topics = partition_faults::by_topic(look);
+    // A broker keeps the controller's last response for a moment after the election.
+    if (topics.iter()).any(|faults| faults[0].kind == PartitionFaultKind::Offline) {
+        reasons.extend(
+            look.data_loss
+                .recovery_blockers
+                .iter()
+                .map(|blocker| Reason {
+                    remedy: Some(RECOVERY_REMEDY.to_owned()),
+                    ..Reason::new("recoveryBlocked", format!("cannot recover {blocker}"))
+                }),
+        );
+    }
+    reasons.extend(discarded(&look.data_loss.discarded));
     let user_count = topics.partition_point(|faults| !is_internal(faults[0].topic));
     let (of_users, internal) = topics.split_at(user_count);
     let (named, others) = of_users.split_at(user_count.min(NAMED_TOPICS_MAX));
@@ -146,7 +164,7 @@ fn of_nodes(look: &Look, now_ms: i64) -> Vec<Reason> {
         };
         reasons.push(Reason::new(code, format!("broker {id}: {path} is {why}")).blames([id]));
     }
-    reasons.extend(incomplete(&look.missing));
+    reasons.extend(incomplete(&look.data_loss.missing));
     reasons
 }
 
@@ -175,6 +193,35 @@ fn incomplete(missing: &[Missing]) -> Vec<Reason> {
         reasons.push(Reason::new("recordsMissing", message).blames(brokers));
     }
     reasons
+}
+
+/// One reason for each broker that has discarded records which the leaders lack.
+fn discarded(records: &[Missing]) -> Vec<Reason> {
+    let brokers: BTreeSet<i32> = records.iter().map(|range| range.broker).collect();
+    let reason = |broker| {
+        let mut own: Vec<_> = records
+            .iter()
+            .filter(|range| range.broker == broker)
+            .collect();
+        own.sort_by_key(|range| is_internal(&range.partition.topic));
+        let named = own.iter().take(NAMED_REPLICAS_MAX).map(|range| {
+            let (first, last) = (range.from_offset, range.end_offset - 1);
+            format!("offsets {first}-{last} of {}", range.partition)
+        });
+        let mut named: Vec<_> = named.collect();
+        if own.len() > named.len() {
+            named.push(format!("{} more", own.len() - named.len()));
+        }
+        let message = format!(
+            "broker {broker} has truncated or set aside records that the leader lacks: {}",
+            named.join(", ")
+        );
+        Reason {
+            remedy: Some(DISCARDED_REMEDY.to_owned()),
+            ..Reason::new("recordsDiscarded", message).blames([broker])
+        }
+    };
+    brokers.into_iter().map(reason).collect()
 }
 
 fn quorum(look: &Look, now_ms: i64) -> Vec<Reason> {

@@ -8,6 +8,7 @@ use client::admin::{ClusterDescription, DescribedBroker};
 use client::metadata::{Broker, Cluster, Partition, Topic};
 
 use crate::Look;
+use crate::missing::ClusterDataLoss;
 
 /// A topic from the replicas and the ISR of each partition. The first replica in the ISR leads.
 pub(crate) fn topic(name: &str, partitions: &[(&[i32], &[i32])]) -> Topic {
@@ -56,7 +57,7 @@ pub(crate) fn look(fenced: &[i32], topics: Vec<Topic>) -> Look {
         adding: BTreeMap::new(),
         quorum: None,
         log_dirs: BTreeMap::new(),
-        missing: Vec::new(),
+        data_loss: ClusterDataLoss::default(),
         quorum_configs: BTreeMap::new(),
     }
 }

@@ -151,8 +151,8 @@ pub fn after_giving_up(
     finish(partition, next)
 }
 
-/// What may be missing from a replica.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What may be missing from a replica, the smaller loss first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Loss {
     /// Records that were not flushed.
     Unflushed,

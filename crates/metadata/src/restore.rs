@@ -6,17 +6,12 @@
 //! - **Counters that only grow** begin beyond whatever the lost cluster can have reached. They are set by the clock: no
 //!   counter grows by as much as a step of the clock for long. So a backup that is restored twice gives two histories
 //!   without a common epoch, too, whether it was taken before the first restore or after it.
-//! - **Who leads and who is in sync** is open. All replicas are candidates until their brokers have told what they have
-//!   (see [`crate::found_logs`]).
+//! - **Who leads and who is in sync** is open. The brokers report their logs, and [`crate::recovery`] elects the leaders.
 
 use std::sync::Arc;
 
-use types::{
-    BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TimestampMs,
-    Uuid,
-};
+use types::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, TimestampMs, Uuid};
 
-use crate::derive::Loss;
 use crate::{
     ActiveController, BrokerRegistration, MetadataImage, MetadataOffset, PartitionRegistration,
     TopicImage,
@@ -99,15 +94,11 @@ fn leaderless(
 ) -> Result<PartitionRegistration, Exhausted> {
     let leader_epoch = later("a leader epoch", partition.leader_epoch.0, now_ms)?;
     let partition_epoch = later("a partition epoch", partition.partition_epoch.0, now_ms)?;
-    let candidates = match &partition.replicas[..] {
-        [_only] => Vec::new(),
-        all => all.to_vec(),
-    };
     Ok(PartitionRegistration {
         directories: vec![DirectoryId::ZERO; partition.replicas.len()],
         isr: Vec::new(),
         elr: Vec::new(),
-        last_known_elr: candidates,
+        last_known_elr: Vec::new(),
         leader: None,
         leader_epoch: LeaderEpoch(leader_epoch),
         partition_epoch: PartitionEpoch(partition_epoch),
@@ -149,15 +140,21 @@ impl BrokerRegistration {
 }
 
 impl PartitionRegistration {
-    /// Whether the partition waits since a restore for its replicas to tell what they have. `last_known_elr` then names
-    /// those that have not lost anything since; elsewhere it names one replica at most.
+    /// Whether the partition has had no leader since a restore, so that any broker may have its records.
     #[must_use]
     pub fn awaits_logs(&self) -> bool {
-        let candidates = match self.replicas.len() {
-            1 => self.last_known_elr.is_empty(),
-            _ => self.last_known_elr.len() > 1,
-        };
-        self.lacks_complete_replica() && candidates
+        self.lacks_complete_replica() && self.last_complete_replica().is_none()
+    }
+
+    /// The replica that was the last to leave the ISR and ELR. It had all acknowledged records before its loss.
+    ///
+    /// After a restore `last_known_elr` is empty, or, if version 0.2.0 has restored the metadata, lists all replicas.
+    #[must_use]
+    pub fn last_complete_replica(&self) -> Option<NodeId> {
+        match self.last_known_elr[..] {
+            [last] => Some(last),
+            _ => None,
+        }
     }
 
     /// Whether no replica is known to have all records, so that none leads.
@@ -168,29 +165,11 @@ impl PartitionRegistration {
 }
 
 impl MetadataImage {
-    /// All partitions that [wait for their logs](PartitionRegistration::awaits_logs) of which that broker is a replica,
-    /// as they are after it has lost records, or may have. The only replica of a partition stays a candidate if it has
-    /// lost no more than unflushed records, as in [`after_loss`](crate::derive::after_loss).
+    /// Whether any partition still [waits for its logs](PartitionRegistration::awaits_logs).
     #[must_use]
-    pub fn without_candidate(
-        &self,
-        broker: NodeId,
-        loss: Loss,
-    ) -> Vec<(&TopicImage, PartitionIndex, PartitionRegistration)> {
-        let mut changed = Vec::new();
-        for (topic, index, partition) in self.offline_partitions() {
-            let is_only = partition.replicas == [broker];
-            let is_candidate =
-                partition.last_known_elr.contains(&broker) || is_only && loss == Loss::Everything;
-            if partition.awaits_logs() && is_candidate {
-                let mut next = (**partition).clone();
-                next.last_known_elr.retain(|node| *node != broker);
-                // Names the one that had the records.
-                next.last_known_elr.extend(is_only.then_some(broker));
-                changed.push((topic, index, next));
-            }
-        }
-        changed
+    pub fn is_restore_pending(&self) -> bool {
+        self.offline_partitions()
+            .any(|(_, _, partition)| partition.awaits_logs())
     }
 }
 
@@ -307,10 +286,6 @@ mod tests {
                 .brokers()
                 .all(|it| !it.is_live() && it.is_of_backup())
         );
-        // Both have lost records: only one of three is left, and a person has to decide.
-        let mut partition =
-            (**restored.topic("t").expect("there").partition(0).expect("0")).clone();
-        partition.last_known_elr.retain(|node| *node == NodeId(3));
-        assert!(partition.lacks_complete_replica() && !partition.awaits_logs());
+        assert!(restored.is_restore_pending() && !backup().is_restore_pending());
     }
 }

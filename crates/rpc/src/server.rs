@@ -15,7 +15,7 @@ use crate::client::{
 };
 use crate::invalid::invalid;
 use crate::proto::control::v1 as wire;
-use crate::tell_logs::{self, ToldLog};
+use crate::tell_logs::{self, BrokerLogReport};
 
 pub use crate::invalid::InvalidRequest;
 
@@ -151,7 +151,7 @@ pub fn directory_results(answers: &[DirectoryAnswer]) -> wire::AssignDirectories
 /// An id, an offset or the number of logs is out of range.
 pub fn told_logs(
     request: &wire::TellLogsRequest,
-) -> Result<(NodeId, BrokerEpoch, Vec<ToldLog>), InvalidRequest> {
+) -> Result<(NodeId, BrokerEpoch, BrokerLogReport), InvalidRequest> {
     tell_logs::request_from_wire(request)
 }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rpc::audit::{
-    AuditClient, Auditor, BatchSummary, Error, MissingRecords, PartitionId, Piece, PieceFuture,
-    Range, Refusal, Replica, ReplicaState, SCANS_MAX, service,
+    AuditClient, Auditor, BatchSummary, DataLossFuture, DataLossReport, Error, MissingRecords,
+    PartitionId, Piece, PieceFuture, Range, Refusal, Replica, ReplicaState, SCANS_MAX, service,
 };
 use rpc::transport::{Connection, Connector, Incoming, TransportConfig, serve};
 use tokio::net::TcpListener;
@@ -31,9 +31,17 @@ const MISSING: MissingRecords = MissingRecords {
     end_offset: 90,
 };
 
+fn data_loss() -> DataLossReport {
+    DataLossReport {
+        missing: vec![MISSING],
+        discarded: vec![(MISSING, LeaderEpoch(4))],
+        recovery_blockers: vec!["t-0: the logs diverge".to_owned()],
+    }
+}
+
 impl Auditor for NumberedBatches {
-    fn missing(&self) -> Vec<MissingRecords> {
-        vec![MISSING]
+    fn data_loss(&self) -> DataLossFuture {
+        Box::pin(async { Ok(data_loss()) })
     }
 
     fn position(&self, partition: PartitionId) -> Replica {
@@ -100,8 +108,8 @@ impl NumberedBatches {
 struct Damaged;
 
 impl Auditor for Damaged {
-    fn missing(&self) -> Vec<MissingRecords> {
-        Vec::new()
+    fn data_loss(&self) -> DataLossFuture {
+        SOUND.data_loss()
     }
 
     fn position(&self, partition: PartitionId) -> Replica {
@@ -265,8 +273,8 @@ async fn batches_with_damaged_offsets_end_with_an_error() {
 #[tokio::test]
 async fn a_broker_reports_records_that_its_replicas_have_lost() {
     let client = client(SOUND).await;
-    let missing = client.missing(Duration::from_secs(20)).await;
-    assert_eq!(missing, Ok(vec![MISSING]));
+    let missing = client.data_loss(Duration::from_secs(20)).await;
+    assert_eq!(missing, Ok(data_loss()));
 }
 
 #[tokio::test]
@@ -289,7 +297,7 @@ async fn a_caller_that_may_not_see_all_topics_is_refused_whatever_it_asks() {
     let patience = Duration::from_secs(20);
     let refusals = [
         client.positions(&[HERE], patience).await.err(),
-        client.missing(patience).await.err(),
+        client.data_loss(patience).await.err(),
         client.digests(&range(0, 10), 10).await.err(),
         client.batches(&range(0, 10)).await.err(),
     ];

@@ -347,6 +347,7 @@ fn settings() -> Settings {
         delete_topic_enable: true,
         partitions_per_request_max: Settings::PARTITIONS_PER_REQUEST_MAX,
         elections: config::server::Elections {
+            auto_recovery_enable: false,
             auto_leader_rebalance_enable: false,
             leader_imbalance_check_interval_seconds: 300,
             unclean_leader_election_interval: Duration::from_secs(300),

@@ -33,6 +33,7 @@ pub mod compact;
 pub mod config;
 mod dir_state;
 pub mod dirs;
+mod discarded;
 pub mod disk;
 mod epochs;
 mod error;
@@ -48,6 +49,7 @@ pub use dirs::{
     DirStatus, DirectorySize, Dirty, HousekeepingReport, Intervals, LoadDecision, LoadReport,
     LogDirs, LogDirsOptions, PartitionSize, Restart, SharedLog,
 };
+pub use discarded::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
 pub use log::{

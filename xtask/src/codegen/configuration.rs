@@ -53,6 +53,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "node.id",
             "process.roles",
             "raudal.auto.create.cluster.",
+            "raudal.auto.recovery.",
             "raudal.broker.",
             "request.timeout.ms",
         ],

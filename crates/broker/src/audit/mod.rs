@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use protocol::records::{BatchHeader, verify_crc};
 use rpc::audit::{
-    Auditor, BatchSummary, MissingRecords, PartitionId, Piece, PieceFuture, Range, Refusal,
-    Replica, ReplicaState,
+    Auditor, BatchSummary, DataLossFuture, DataLossReport, MissingRecords, PartitionId, Piece,
+    PieceFuture, Range, Refusal, Replica, ReplicaState,
 };
 use storage::ReadError;
 use types::{LeaderEpoch, Offset};
 
+use crate::background::workers::run_blocking;
 use crate::partition::{Partition, Readable};
 use crate::state::BrokerState;
 
@@ -67,22 +68,12 @@ impl Auditor for Replicas {
         }
     }
 
-    fn missing(&self) -> Vec<MissingRecords> {
-        let partitions = self.state.partitions.all().into_iter();
-        let online = partitions.filter(|it| !self.state.is_on_failed_disk(it));
-        let missing = online.flat_map(|partition| {
-            let (topic_id, index) = partition.key();
-            let missing = partition.missing().into_iter();
-            missing.map(move |range| MissingRecords {
-                partition: PartitionId {
-                    topic_id,
-                    partition: index,
-                },
-                from_offset: range.start,
-                end_offset: range.end,
-            })
-        });
-        missing.collect()
+    fn data_loss(&self) -> DataLossFuture {
+        let state = Arc::clone(&self.state);
+        Box::pin(async move {
+            let report = run_blocking(move || data_loss(&state)).await;
+            report.map_err(|error| Refusal::Unreadable(error.to_string()))?
+        })
     }
 
     fn read(&self, range: Range) -> PieceFuture {
@@ -100,6 +91,35 @@ impl Auditor for Replicas {
             reading?.await.map_err(stopped)?
         })
     }
+}
+
+/// Blocks for the disk.
+fn data_loss(state: &BrokerState) -> Result<DataLossReport, Refusal> {
+    let records = |(topic_id, partition), offsets: std::ops::Range<Offset>| MissingRecords {
+        partition: PartitionId {
+            topic_id,
+            partition,
+        },
+        from_offset: offsets.start,
+        end_offset: offsets.end,
+    };
+    let partitions = state.partitions.all().into_iter();
+    let online = partitions.filter(|partition| !state.is_on_failed_disk(partition));
+    let missing = online.flat_map(|partition| {
+        let ranges = partition.missing().into_iter();
+        ranges.map(move |offsets| records(partition.key(), offsets))
+    });
+    let notes = state.log_dirs.discarded();
+    let notes = notes.map_err(|error| Refusal::Unreadable(error.to_string()))?;
+    let discarded = notes.into_iter().map(|note| {
+        let key = (note.topic_id, note.partition);
+        (records(key, note.offsets), note.last_epoch)
+    });
+    Ok(DataLossReport {
+        missing: missing.collect(),
+        discarded: discarded.collect(),
+        recovery_blockers: state.recovery.blockers.lock().clone(),
+    })
 }
 
 /// Blocks for the disk.

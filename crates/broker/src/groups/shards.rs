@@ -130,6 +130,8 @@ impl Coordinator for Groups {
     fn load(&self, hosted: &Hosted<Self>, end_offset: Offset) -> Result<(), LoadError> {
         let partition = hosted.partition.topic_partition();
         let mut loader = Loader::new(self.places(), partition.partition);
+        // Partitions may be added while the log is read. This image is not older than the election.
+        let image = self.shards.broker.images.coming();
         hosted.scan(
             end_offset,
             self.config.offsets.offsets_load_buffer_size,
@@ -139,8 +141,10 @@ impl Coordinator for Groups {
                 }
             },
         )?;
+        let mut loaded = loader.finish();
+        loaded.find_orphaned_offsets(&image);
         self.visit(hosted, |shard, broker, at| {
-            shard.on_loaded(broker, at, loader.finish(), end_offset);
+            shard.on_loaded(broker, at, loaded, end_offset);
             if shard.awaited().is_some() {
                 self.lacking.notify_one();
             }

@@ -38,6 +38,8 @@ impl BrokerState {
     pub(crate) fn apply(&self, image: MetadataImage, delta: &Delta) {
         let _applying = self.applying.lock();
         let image = Arc::new(image);
+        self.recovery
+            .update(&self.log_dirs, |state| state.add_brokers(&image));
         let removed = delta
             .topics
             .iter()
@@ -130,7 +132,7 @@ impl BrokerState {
             if let Some(partition) = self.remove_partition(topic.id(), index, touched) {
                 info!(partition = %partition.topic_partition(), "replica deleted");
             }
-            if !registration.lacks_complete_replica() {
+            if !registration.awaits_logs() {
                 self.set_aside_unclaimed((topic.id(), index));
             }
             return;

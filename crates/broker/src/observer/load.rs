@@ -1,15 +1,16 @@
 //! The first image: which logs on disk are this broker's.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
 use config::topic::outvoted_min_insync_replicas;
 use events::Code;
-use metadata::{Delta, MetadataImage, PartitionRegistration, ResourceKind, TopicImage};
+use metadata::derive::Loss;
+use metadata::recovery::{LogPlacement, wanted_stray};
+use metadata::{Delta, MetadataImage, ResourceKind};
 use parking_lot::Mutex;
 use storage::{LoadDecision, Restart};
 use tracing::{error, info, warn};
-use types::{DirectoryId, TopicId, TopicPartition};
+use types::DirectoryId;
 
 use crate::error::BrokerError;
 use crate::local_events;
@@ -18,36 +19,42 @@ use crate::state::BrokerState;
 /// Opens the logs that the image assigns to this broker, creates those that are missing, sets aside
 /// those that belong to no partition of its, and shows the image to requests.
 pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), BrokerError> {
-    // After a restore from an older backup, which did not know them.
-    state
-        .log_dirs
-        .bring_back_strays(&|topic_partition, topic_id| {
-            let found = partition_of(&image, topic_partition, Some(topic_id));
-            found.is_some_and(|(_, it)| it.awaits_logs() && it.replicas.contains(&state.node_id()))
-        });
+    let local = state.node_id();
+    state.recovery.on_start(&state.log_dirs, &image, local);
+    if image.is_restore_pending() {
+        let wanted = |topic_id, index| wanted_stray(&image, topic_id, index);
+        if let Err(error) = state.log_dirs.bring_back_strays(&wanted) {
+            error!(%error, "logs that were set aside cannot be opened again");
+            // One of them may be the only copy of its partition.
+            state.recovery.update(&state.log_dirs, |recovery| {
+                recovery.loss = Some(Loss::Everything);
+                true
+            });
+        }
+    }
     let settings_by_topic = Mutex::new(HashMap::new());
-    let report = state.log_dirs.load(&|topic_partition, topic_id| {
-        let Some((topic, partition)) = partition_of(&image, topic_partition, topic_id) else {
+    let report = state.log_dirs.load(&|name, topic_id| {
+        let Some((topic, placement)) = LogPlacement::of(&image, local, name, topic_id) else {
             return LoadDecision::Stray;
         };
         let of_topic = || state.topic_settings(&image, topic.name());
-        let settings = Arc::clone(
-            settings_by_topic
-                .lock()
-                .entry(topic.id())
-                .or_insert_with(of_topic),
-        );
-        if !partition.replicas.contains(&state.node_id()) {
-            if !partition.lacks_complete_replica() {
-                return LoadDecision::Stray;
+        let config = (settings_by_topic.lock().entry(topic.id()))
+            .or_insert_with(of_topic)
+            .log
+            .clone();
+        match placement {
+            LogPlacement::Replica(DirectoryId::ZERO) => LoadDecision::Open(config),
+            LogPlacement::Replica(directory) => LoadDecision::OpenIn(directory, config),
+            LogPlacement::Candidate => {
+                state
+                    .unclaimed
+                    .add((topic.id(), name.partition), name.clone());
+                LoadDecision::Open(config)
             }
-            let key = (topic.id(), topic_partition.partition);
-            state.unclaimed.add(key, topic_partition.clone());
-            return LoadDecision::Open(settings.log.clone());
-        }
-        match partition.directory_of(state.node_id()) {
-            DirectoryId::ZERO => LoadDecision::Open(settings.log.clone()),
-            directory => LoadDecision::OpenIn(directory, settings.log.clone()),
+            LogPlacement::Unassigned | LogPlacement::UnknownPartition => LoadDecision::Displaced {
+                config,
+                may_be_copied: placement == LogPlacement::Unassigned,
+            },
         }
     });
     for (partition, recovery) in &report.opened {
@@ -87,17 +94,4 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
         return Err(BrokerError::NoLogDir);
     }
     Ok(())
-}
-
-/// The partition that a log belongs to. One without an id is as old as its folder's name.
-fn partition_of<'a>(
-    image: &'a MetadataImage,
-    topic_partition: &TopicPartition,
-    topic_id: Option<TopicId>,
-) -> Option<(&'a TopicImage, &'a PartitionRegistration)> {
-    let topic = image.topic(&topic_partition.topic)?;
-    let is_same = topic_id.is_none_or(|id| id == topic.id());
-    let partition = topic.partition(topic_partition.partition);
-    let partition = partition.filter(|_| is_same)?;
-    Some((topic, partition))
 }

@@ -4,6 +4,7 @@ use replication::PartitionKey;
 use tracing::{error, warn};
 use types::TopicId;
 
+use crate::local_events;
 use crate::state::BrokerState;
 
 impl BrokerState {
@@ -13,7 +14,12 @@ impl BrokerState {
             return;
         };
         match self.log_dirs.set_aside_stray(&name) {
-            Ok(()) => warn!(partition = %name, "no partition of this broker; set aside"),
+            Ok(offsets) => {
+                warn!(partition = %name, ?offsets, "no partition of this broker; set aside");
+                if let Some(event) = local_events::set_aside(self.node_id(), &name, &offsets) {
+                    self.events.tell(event);
+                }
+            }
             Err(error) => error!(partition = %name, %error, "cannot set the log aside"),
         }
     }

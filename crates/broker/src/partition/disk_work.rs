@@ -32,7 +32,7 @@ impl SyncRule {
         }
     }
 
-    fn is_durable(self) -> bool {
+    pub(super) fn is_durable(self) -> bool {
         self.records_max == 1
     }
 }

@@ -8,6 +8,8 @@
 //!  lock: decide, mark as being cut ─► (log alone) cut, sync ─► lock: high watermark, unmark
 //! ```
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use parking_lot::MutexGuard;
 use replication::{Acked, Offsets, OpenRefusal, Position, Refusal, RefusalReason, Role, SessionId};
@@ -276,27 +278,34 @@ impl Partition {
         state.follower()?;
         let log = self.log.lock();
         let (from, to) = (position(&log), (leader_epoch, end_offset));
+        let committed = state.replica.high_watermark();
         // No client may read beyond what will be left, should another leader epoch begin meanwhile.
         let cut = state
             .replica
             .on_truncate(session, to, &from, &History(&log))
             .map_err(FollowFailure::Refused)?;
-        let partition = &self.topic_partition;
-        let event = events::Code::LogTruncated;
-        if cut.offset < from.log_end_offset {
-            let (end, were_committed) = (from.log_end_offset, cut.is_below_high_watermark);
-            let told = crate::local_events::truncated(partition, end, cut.offset, were_committed);
-            self.shared.events.tell(told);
-        }
-        if cut.is_below_high_watermark {
-            tracing::error!(%partition, ?from, to = cut.offset, %event, "records below the high watermark are cut off");
-        } else if cut.offset < from.log_end_offset {
-            tracing::info!(%partition, from = from.log_end_offset, to = cut.offset, %event, "log is cut to its leader's");
-        }
         let high_watermark = state.replica.high_watermark();
         self.cut(state, log, high_watermark, |log| {
+            let lost = cut.is_below_high_watermark.then_some(cut.offset..committed);
+            self.report_truncation(log, cut.offset, lost);
             log.truncate_to(cut.offset)
         })
+    }
+
+    /// Reports that the records from `offset` on are about to be removed. `lost` are the committed ones among them.
+    fn report_truncation(&self, log: &Log, offset: Offset, lost: Option<Range<Offset>>) {
+        let (partition, end) = (&self.topic_partition, log.log_end_offset());
+        let event = events::Code::LogTruncated;
+        if offset < end {
+            let truncated = crate::local_events::truncated(partition, end, offset, lost.is_some());
+            self.shared.events.tell(truncated);
+        }
+        if let Some(lost) = lost {
+            tracing::error!(%partition, from = end, to = offset, %event, "records below the high watermark are cut off");
+            log.note_lost(lost);
+        } else if offset < end {
+            tracing::info!(%partition, from = end, to = offset, %event, "log is cut to its leader's");
+        }
     }
 
     /// Drops everything and begins at `offset`. Waits for the disk.
@@ -309,15 +318,22 @@ impl Partition {
         offset: Offset,
     ) -> Result<Position, FollowFailure> {
         let mut state = self.state.lock();
-        state
-            .follower()?
+        let follower = state.follower()?;
+        let committed = follower.high_watermark();
+        let cut = follower
             .on_start_at(session, offset)
             .map_err(FollowFailure::Refused)?;
         let log = self.log.lock();
         let partition = &self.topic_partition;
         tracing::info!(%partition, from = log.log_end_offset(), to = offset, "log begins anew where its leader's does");
-        let cut = |log: &mut Log| log.truncate_fully_and_start_at(offset);
-        self.cut(state, log, offset, cut)
+        self.cut(state, log, offset, |log| {
+            // Records without leader epochs cannot be compared with the leader's, so they are only copied again.
+            let is_copied_again =
+                !log.latest_epoch().is_known() && log.log_start_offset() < log.log_end_offset();
+            let lost = cut.is_below_high_watermark && !is_copied_again;
+            self.report_truncation(log, offset, lost.then_some(offset..committed));
+            log.truncate_fully_and_start_at(offset)
+        })
     }
 
     /// Cuts with the log's lock alone. `high_watermark` is that of the log that is left, as far as it reaches.

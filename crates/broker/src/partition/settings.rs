@@ -53,6 +53,11 @@ impl TopicSettings {
         }
     }
 
+    /// Whether records are synced before they are acknowledged.
+    pub(crate) fn is_durable(&self) -> bool {
+        self.sync.is_durable()
+    }
+
     /// Whether keys or values have to match schemas of the registry.
     pub(crate) fn validates_schemas(&self) -> bool {
         self.config.key_validation.is_some() || self.config.value_validation.is_some()

@@ -1,17 +1,16 @@
-//! Tells the controller what this broker has of partitions that no replica is known to have all of: after a restore of
-//! the metadata, and after all their replicas have lost records. It then knows who should lead.
+//! Reports this broker's logs of partitions that lack a complete replica, from which the controller elects their
+//! leaders: see [`metadata::recovery`].
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::found_logs::{Found, FoundLog};
-use metadata::{MetadataImage, TopicImage};
-use rpc::tell_logs::{LOGS_MAX, ToldLog};
-use storage::LogDirs;
+use metadata::TopicImage;
+use metadata::recovery::{LogPosition, LogReport};
+use rpc::tell_logs::{BrokerLogReport, LOGS_MAX};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
-use types::{LeaderEpoch, PartitionIndex, TopicPartition};
+use types::{PartitionIndex, TopicPartition};
 
 use crate::background::workers::run_blocking;
 use crate::error::BrokerError;
@@ -19,110 +18,107 @@ use crate::state::BrokerState;
 
 /// How long a request may look for a controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// Before the same is told again: another controller may be active by now.
-const AGAIN_AFTER: Duration = Duration::from_secs(2);
-/// Between two tellings, however often the metadata change.
+/// A report is repeated after this time, because another controller may be active by then.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(2);
+/// The shortest time between two reports, however often the metadata change.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Tells until `stop`, whenever there are such partitions.
+/// Reports until `stop`, whenever there are such partitions, and keeps the recovery state current.
 ///
 /// # Errors
-/// None: what fails is tried again.
+/// None: a failed request is retried.
 pub(crate) async fn tell_logs(
     state: Arc<BrokerState>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
-    let telling = async {
+    let reporting = async {
         let mut images = state.images.offsets();
         loop {
             images.mark_unchanged();
-            let has_told = tell(&state).await;
+            let has_reported = report(&state).await;
             sleep(PAUSE).await;
-            match has_told {
-                true => drop(timeout(AGAIN_AFTER, images.changed()).await),
-                false => drop(images.changed().await),
+            if has_reported {
+                drop(timeout(REPEAT_INTERVAL, images.changed()).await);
+            } else {
+                drop(images.changed().await);
             }
         }
     };
-    stop.run_until_cancelled(telling).await;
+    stop.run_until_cancelled(reporting).await;
     Ok(())
 }
 
-/// Returns whether there was anything to tell.
-async fn tell(state: &Arc<BrokerState>) -> bool {
-    let image = Arc::clone(&state.image());
-    if !image
-        .offline_partitions()
-        .any(|(_, _, it)| it.lacks_complete_replica())
-    {
-        return false;
-    }
-    let looking = {
+/// Returns whether there was anything to report.
+async fn report(state: &Arc<BrokerState>) -> bool {
+    let collecting = {
         let state = Arc::clone(state);
-        run_blocking(move || look(&state, &image))
+        run_blocking(move || collect(&state))
     };
-    for logs in looking.await.unwrap_or_default().chunks(LOGS_MAX) {
+    let reports = collecting.await.unwrap_or_default();
+    let mut blockers = Vec::new();
+    for report in &reports {
         let (node, epoch) = (state.node_id(), state.broker_epoch());
-        let told = state
-            .controllers
-            .tell_logs(node, epoch, logs, REQUEST_TIMEOUT);
-        if let Err(error) = told.await {
-            debug!(%error, "the controller does not hear what logs there are");
+        let response = (state.controllers).tell_logs(node, epoch, report, REQUEST_TIMEOUT);
+        match response.await {
+            Ok(reasons) => blockers = reasons,
+            Err(error) => debug!(%error, "the logs cannot be reported to the controller"),
         }
     }
-    true
+    *state.recovery.blockers.lock() = blockers;
+    !reports.is_empty()
 }
 
-/// May wait for the disk.
-fn look(state: &BrokerState, image: &MetadataImage) -> Vec<ToldLog> {
+/// The requests to send. May wait for the disk.
+fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
+    let image = {
+        // An older image than the one that is being applied would remove the brokers that this one has added.
+        let _applying = state.applying.lock();
+        let image = Arc::clone(&state.image());
+        state.recovery.update(&state.log_dirs, |recovery| {
+            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
+        });
+        image
+    };
+    let incomplete: Vec<_> = (image.offline_partitions())
+        .filter(|(_, _, partition)| partition.lacks_complete_replica())
+        .map(|(topic, index, _)| (topic, index))
+        .collect();
     let mut logs = Vec::new();
-    for topic in image.topics() {
-        let partitions = topic.partitions();
-        for (index, _) in partitions.filter(|(_, it)| it.lacks_complete_replica()) {
-            logs.push(ToldLog {
-                topic_id: topic.id(),
-                index,
-                found: find(state, topic, index),
-            });
-        }
+    for of_topic in incomplete.chunk_by(|a, b| a.0.id() == b.0.id()) {
+        let is_durable = (state.topic_settings(&image, of_topic[0].0.name())).is_durable();
+        logs.extend(of_topic.iter().map(|&(topic, index)| {
+            let report = LogReport {
+                position: position(state, topic, index),
+                is_durable,
+            };
+            ((topic.id(), index), report)
+        }));
     }
-    logs
+    let request = |logs: &[_]| BrokerLogReport {
+        state: state.recovery.state(),
+        logs: logs.to_vec(),
+    };
+    logs.chunks(LOGS_MAX).map(request).collect()
 }
 
-fn find(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> Found {
+/// `None` if there may be a log that cannot be read.
+fn position(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> Option<LogPosition> {
     let name = TopicPartition::new(Arc::clone(topic.name()), index);
-    let log_dirs: &LogDirs = &state.log_dirs;
-    let may_be_elsewhere = || {
-        let mut directories = log_dirs.status().into_iter();
-        state.troubled.has((topic.id(), index)) || directories.any(|it| it.offline.is_some())
+    let log_dirs = &state.log_dirs;
+    let log = log_dirs.log(&name);
+    let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
+        let key = (topic.id(), index);
+        let may_exist = state.troubled.has(key)
+            || state.unclaimed.has(key)
+            || log_dirs.status().iter().any(|dir| dir.offline.is_some());
+        return (!may_exist).then(LogPosition::default);
     };
-    let Some(log) = log_dirs
-        .log(&name)
-        .filter(|_| !log_dirs.is_on_failed_disk(&name))
-    else {
-        return match may_be_elsewhere() {
-            true => Found::Unreadable,
-            false => Found::Log(FoundLog::EMPTY),
-        };
-    };
+    let high_watermark = log_dirs.checkpointed_high_watermark(&name);
     let log = log.lock();
-    if log.is_offline() || !log.missing().is_empty() {
-        return Found::Unreadable;
+    if log.topic_id().is_some_and(|id| id != topic.id()) {
+        return Some(LogPosition::default());
     }
-    let is_other = log.topic_id().is_some_and(|id| id != topic.id());
-    let end = log.log_end_offset();
-    // A leader notes its epoch before its first record.
-    let last_epoch = log.latest_epoch();
-    let before = match last_epoch.0 {
-        ..=0 => FoundLog::EMPTY.before,
-        epoch => log.end_offset_for_epoch(LeaderEpoch(epoch - 1)),
-    };
-    Found::Log(match is_other || end == 0 {
-        true => FoundLog::EMPTY,
-        false => FoundLog {
-            last_epoch,
-            end,
-            before,
-        },
-    })
+    let (start, end) = (log.log_start_offset(), log.log_end_offset());
+    let is_readable = !log.is_offline() && log.missing().is_empty();
+    is_readable.then(|| LogPosition::new(start, end, high_watermark, log.epochs()))
 }

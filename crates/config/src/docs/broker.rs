@@ -122,6 +122,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("quota.window.num", "How many windows of quota.window.size.seconds count for the quotas of clients. A client may save up what it does not use in all of them but one, to use it at once."),
     ("quota.window.size.seconds", "The length of a window of quota.window.num."),
     ("raudal.auto.create.cluster.enable", "Whether controllers with empty metadata directories may create a new cluster. Set it to false after the first start: a controller that has lost its disk then waits for the existing quorum, or for raudal format --restore, instead of serving an empty cluster."),
+    ("raudal.auto.recovery.enable", "Whether the controller elects the most complete replica after a power cut of all machines, once all replicas are back, although the records of the last second may be lost. Topics with flush.messages=1 lose nothing and recover without it."),
     ("raudal.broker.drain", "Empties a broker: it leads only partitions that no other replica in sync can lead, gets no new replicas, and stays in sync. Set at run time, not read from the file."),
     ("raudal.check.compressed.records", "Whether compressed records are looked at before they are stored, as in Kafka, so that none stops the consumers behind it. Costs their decompression."),
     ("raudal.events.retention.bytes", "How much of the disk a broker's events and history may take. Beyond that the oldest go."),

@@ -94,6 +94,8 @@ settings! {
         leader_imbalance_check_interval_seconds: i64 = "leader.imbalance.check.interval.seconds",
         /// Time between two checks for partitions that may be led by a replica that is not in sync.
         unclean_leader_election_interval: Duration = "unclean.leader.election.interval.ms",
+        /// Whether a recovery may give up records that no replica had flushed.
+        auto_recovery_enable: bool = "raudal.auto.recovery.enable",
     }
 
     /// Quotas of clients, except those for changes of the cluster.

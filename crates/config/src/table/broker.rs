@@ -239,6 +239,7 @@ pub(super) static KEYS: &[Key] = &[
     int("quota.window.num").default("11").at_least(1).low(),
     int("quota.window.size.seconds").default("1").at_least(1).low(),
     boolean("raudal.auto.create.cluster.enable").default("true"),
+    boolean("raudal.auto.recovery.enable").default("false"),
     boolean("raudal.broker.drain").default("false").per_broker(),
     boolean("raudal.check.compressed.records").default("true").cluster_wide(),
     long("raudal.events.retention.bytes").default("67108864").at_least(8_388_608),

@@ -6,7 +6,7 @@ use metadata::PartitionRegistration;
 use protocol::ApiKey;
 use rand::RngExt;
 use rpc::alter_partitions::Proposals;
-use rpc::tell_logs::ToldLog;
+use rpc::tell_logs::BrokerLogReport;
 use rpc::{
     DirectoryAnswer, DirectoryAssignment, ForwardRequest, Forwarded, HeartbeatAnswer,
     HeartbeatState, PartitionAnswer, PartitionRefusal, PartitionState, ProducerIdBlock,
@@ -79,9 +79,9 @@ impl Engine {
             } => on_assign_directories(batch, sender, &assignments, reply),
             Event::TellLogs {
                 sender,
-                logs,
+                report,
                 reply,
-            } => self.on_tell_logs(batch, sender, &logs, reply),
+            } => self.on_tell_logs(batch, sender, report, reply),
             Event::AllocateProducerIds {
                 broker,
                 epoch,
@@ -249,7 +249,7 @@ impl Engine {
             settings: &self.config.settings,
             controller: self.node_id,
             quorum,
-            told: self.restoring.told(),
+            reports: self.recovery.reports(),
             via: None,
             seed: self.random.random(),
             principal: &principal,
@@ -290,14 +290,14 @@ impl Engine {
         &mut self,
         batch: &mut Batch,
         sender: Sender,
-        logs: &[ToldLog],
-        reply: Reply<()>,
+        report: BrokerLogReport,
+        reply: Reply<Vec<String>>,
     ) {
         if let Err(refusal) = decide::registered_as(batch.image(), sender.broker, sender.epoch) {
             return batch.refuse_at_commit(reply, heartbeat_refused(&refusal));
         }
-        self.restoring.on_told(batch.image(), sender, logs);
-        answer(reply, Ok(()));
+        self.recovery.on_report(batch.image(), sender, report);
+        answer(reply, Ok(self.recovery.blockers().to_vec()));
     }
 
     fn on_describe_quorum(

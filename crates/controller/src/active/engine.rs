@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::recovery::LOSSLESS_REASON;
 use metadata::{MetadataImage, MetadataOffset, MetadataRecord, ReplayError, v1};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -26,7 +27,7 @@ use super::cause;
 use super::check::Check;
 use super::image_check::ImageCheck;
 use super::proposals::NewestProposals;
-use super::restoring::Restoring;
+use super::recovery::RecoverySchedule;
 use super::upkeep::Upkeep;
 use crate::decide::{self, Activation, ActivationError, Decision, Settings};
 use crate::session::SessionTable;
@@ -59,7 +60,7 @@ pub struct Engine {
     pub(super) mutations: Meters,
     /// When expired delegation tokens are looked for.
     pub(super) next_tokens: Duration,
-    pub(super) restoring: Restoring,
+    pub(super) recovery: RecoverySchedule,
     /// When the connection to a registered broker broke, until its next heartbeat. Only for the history.
     pub(super) lost_at_ms: BTreeMap<NodeId, TimestampMs>,
 }
@@ -78,7 +79,7 @@ impl Engine {
             newest_proposals: NewestProposals::default(),
             mutations: Meters::default(),
             next_tokens: now,
-            restoring: Restoring::begin(now),
+            recovery: RecoverySchedule::begin(now),
             lost_at_ms: BTreeMap::new(),
             config,
         }
@@ -112,7 +113,7 @@ impl Engine {
         let brokers = image.brokers().map(|broker| (broker.id, broker.epoch));
         self.sessions.begin(brokers, now);
         self.upkeep = Upkeep::begin(&self.config.settings.elections, now);
-        self.restoring = Restoring::begin(now);
+        self.recovery = RecoverySchedule::begin(now);
         self.lost_at_ms.clear();
         let file = &self.config.settings.file;
         let check = image
@@ -125,7 +126,7 @@ impl Engine {
     #[must_use]
     pub fn next_wake(&self) -> Duration {
         let upkeep = self.upkeep.next();
-        let others = [self.sessions.next_end(), self.restoring.next()];
+        let others = [self.sessions.next_end(), self.recovery.next()];
         others.into_iter().flatten().fold(upkeep, Duration::min)
     }
 
@@ -212,8 +213,12 @@ impl Engine {
 
     /// Makes the decisions that no request asks for: moves, grows and elects what is due.
     fn run_upkeep(&mut self, batch: &mut Batch, now: Duration) {
-        let found = self.restoring.elect(batch.image(), now);
-        record(batch, found, "an election after a restore");
+        let round = self.recovery.run(batch.image(), &self.config.settings, now);
+        record(batch, round.lossless, LOSSLESS_REASON);
+        for (election, offset) in round.lossy {
+            let reason = format!("a recovery; records from offset {offset} on may be missing");
+            record(batch, vec![election], &reason);
+        }
         self.upkeep.on_offset(batch.base_offset(), now);
         let due = self.upkeep.take_due(batch.base_offset(), now);
         if due.follow_up {
@@ -222,12 +227,8 @@ impl Engine {
             record(batch, relieved, "relieving a draining broker");
             let grown = decide::grow_internal_topics(batch.image(), &mut self.random);
             record(batch, grown, "growing an internal topic");
-            let elected = decide::elect_unclean(
-                batch.image(),
-                &self.config.settings,
-                self.restoring.told(),
-                self.restoring.may_be_missing(now),
-            );
+            let reports = self.recovery.reports();
+            let elected = decide::elect_unclean(batch.image(), &self.config.settings, reports);
             record(batch, elected, "an unclean election");
         }
         if due.balance {
@@ -247,7 +248,7 @@ impl Engine {
 }
 
 /// Adds a decision that answers no request.
-pub(super) fn record(batch: &mut Batch, records: Vec<MetadataRecord>, what: &'static str) {
+pub(super) fn record(batch: &mut Batch, records: Vec<MetadataRecord>, what: &str) {
     if let Err(error) = batch.record_for(records, cause::of_reason(what)) {
         tracing::error!(%error, what, "a decision does not fit the image it was made on");
     }

@@ -1,7 +1,7 @@
 //! What the engine is told, and the ways back to those who ask.
 
 use rpc::alter_partitions::Proposals;
-use rpc::tell_logs::ToldLog;
+use rpc::tell_logs::BrokerLogReport;
 use rpc::{
     DirectoryAnswer, DirectoryAssignment, ForwardRequest, Forwarded, HeartbeatAnswer,
     HeartbeatState, PartitionAnswer, ProducerIdBlock, QuorumDescription, Registered, Registration,
@@ -82,14 +82,14 @@ pub enum Event {
         /// The way back.
         reply: Reply<Vec<DirectoryAnswer>>,
     },
-    /// A broker tells what it has of partitions that no replica is known to have all of.
+    /// A broker reports its logs of partitions that lack a complete replica.
     TellLogs {
         /// The broker.
         sender: Sender,
-        /// One for each partition.
-        logs: Vec<ToldLog>,
-        /// The way back.
-        reply: Reply<()>,
+        /// Its logs and its recovery state.
+        report: BrokerLogReport,
+        /// Receives the reasons why partitions stay offline.
+        reply: Reply<Vec<String>>,
     },
     /// A broker needs producer ids.
     AllocateProducerIds {

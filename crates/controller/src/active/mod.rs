@@ -24,7 +24,7 @@ mod event;
 mod image_check;
 mod mailbox;
 mod proposals;
-mod restoring;
+mod recovery;
 mod task;
 mod term;
 mod upkeep;

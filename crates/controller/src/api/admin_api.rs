@@ -8,7 +8,7 @@ use security::Principal;
 use types::{ErrorCode, NodeId, TimestampMs};
 
 use super::allowance::Allowance;
-use crate::decide::{Decision, QuorumMember, Settings, ToldLogs};
+use crate::decide::{Decision, LogReports, QuorumMember, Settings};
 
 /// What the evaluation of a request needs besides the image.
 #[derive(Clone, Debug)]
@@ -19,8 +19,8 @@ pub struct RequestContext<'a> {
     pub controller: NodeId,
     /// All controllers. Only `UpdateFeatures` needs them.
     pub quorum: &'a [QuorumMember],
-    /// What brokers have told of their logs. Only `ElectLeaders` needs it.
-    pub told: &'a ToldLogs,
+    /// The brokers' reports about their logs. Only `ElectLeaders` needs them.
+    pub reports: &'a LogReports,
     /// The broker that forwarded the request, if any.
     pub via: Option<NodeId>,
     /// The client's user.

@@ -72,6 +72,7 @@ const fn code(refusal: &Refusal) -> ErrorCode {
         // Kafka does add partitions here. Groups then lose their offsets, because they are stored in other
         // partitions.
         Refusal::Internal(_) => ErrorCode::PolicyViolation,
+        Refusal::OffsetsNotRecovered => ErrorCode::CoordinatorNotAvailable,
         Refusal::Placement(_) => ErrorCode::InvalidReplicationFactor,
         Refusal::AssignmentCount { .. } | Refusal::Assignment(_) => {
             ErrorCode::InvalidReplicaAssignment

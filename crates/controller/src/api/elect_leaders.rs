@@ -40,7 +40,7 @@ impl AdminApi for Api {
             }
         };
         let asked = request.topic_partitions.as_deref();
-        let Decision { records, response } = elect_leaders(image, context.told, election, asked);
+        let Decision { records, response } = elect_leaders(image, context.reports, election, asked);
         let replica_election_results =
             response
                 .into_iter()
@@ -101,6 +101,6 @@ const fn code(refusal: &Refusal) -> ErrorCode {
         }
         Refusal::NotNeeded => ErrorCode::ElectionNotNeeded,
         Refusal::PreferredNotAvailable => ErrorCode::PreferredLeaderNotAvailable,
-        Refusal::NoneAvailable => ErrorCode::EligibleLeadersNotAvailable,
+        Refusal::NoneAvailable | Refusal::Blocked(_) => ErrorCode::EligibleLeadersNotAvailable,
     }
 }

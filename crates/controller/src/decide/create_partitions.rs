@@ -40,6 +40,12 @@ pub enum Refusal {
         "The number of partitions of {0} cannot change: what brokers keep there would not be found again."
     )]
     Internal(Str),
+    /// A group may still have an offset for a partition that the backup lacks. Its coordinator deletes that when it is
+    /// elected, but only if the partition does not exist.
+    #[error(
+        "Partitions cannot be added until all partitions of __consumer_offsets have had a leader since the restore."
+    )]
+    OffsetsNotRecovered,
     /// The request would create too many partitions.
     #[error("Excessively large number of partitions per request.")]
     TooManyPartitions,
@@ -116,6 +122,10 @@ fn grow(
     let added = added_count(topic, request)?;
     if is_internal(topic.name()) {
         return Err(Refusal::Internal(request.name.clone()));
+    }
+    let offsets = image.topic("__consumer_offsets").into_iter();
+    if (offsets.flat_map(TopicImage::partitions)).any(|(_, partition)| partition.awaits_logs()) {
+        return Err(Refusal::OffsetsNotRecovered);
     }
     *budget = budget
         .checked_sub(added)

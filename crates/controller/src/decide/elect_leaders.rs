@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use metadata::recovery::{AcceptedLoss, RecoveryBlocker};
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, TopicImage};
 use protocol::Str;
 use protocol::messages::elect_leaders::TopicPartitions;
-use types::{PartitionIndex, TopicId};
+use types::PartitionIndex;
 
 use super::partition_change::{change, unclean_change};
-use super::{Decision, ToldLogs};
+use super::{Decision, LogReports};
 
 /// The type of the election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +43,9 @@ pub enum Refusal {
     /// No replica is live.
     #[error("Failed to elect leader for the partition: none of its replicas is live.")]
     NoneAvailable,
+    /// Even an unclean election has to wait for reports after a restore.
+    #[error("Failed to elect leader for the partition: {0}.")]
+    Blocked(RecoveryBlocker),
 }
 
 /// The result for one partition.
@@ -52,7 +56,7 @@ pub(super) type Answer = (PartitionIndex, Result<(), Refusal>);
 #[must_use]
 pub fn elect_leaders(
     image: &MetadataImage,
-    told: &ToldLogs,
+    reports: &LogReports,
     election: Election,
     topics: Option<&[TopicPartitions]>,
 ) -> Decision<Vec<(Str, Vec<Answer>)>> {
@@ -61,7 +65,10 @@ pub fn elect_leaders(
     let Some(topics) = topics else {
         for topic in image.topics() {
             let elect = |(index, partition): (_, &std::sync::Arc<_>)| {
-                (index, elect(image, told, election, topic, index, partition))
+                (
+                    index,
+                    elect(image, reports, election, topic, index, partition),
+                )
             };
             let results = topic.partitions().map(elect);
             let needed: Vec<_> = results
@@ -78,7 +85,7 @@ pub fn elect_leaders(
         let results = asked.partitions.iter().map(|index| {
             (
                 *index,
-                find_and_elect(image, told, election, &asked.topic, *index),
+                find_and_elect(image, reports, election, &asked.topic, *index),
             )
         });
         let name = asked.topic.clone();
@@ -109,7 +116,7 @@ fn answer(
 
 fn find_and_elect(
     image: &MetadataImage,
-    told: &ToldLogs,
+    reports: &LogReports,
     election: Election,
     name: &Str,
     index: PartitionIndex,
@@ -120,12 +127,12 @@ fn find_and_elect(
         let topic = name.clone();
         return Err(Refusal::UnknownPartition { topic, index });
     };
-    elect(image, told, election, topic, index, partition)
+    elect(image, reports, election, topic, index, partition)
 }
 
 fn elect(
     image: &MetadataImage,
-    told: &ToldLogs,
+    reports: &LogReports,
     election: Election,
     topic: &TopicImage,
     index: PartitionIndex,
@@ -137,7 +144,7 @@ fn elect(
             Ok(change(topic.id(), index, partition, &next))
         }
         Election::Unclean => {
-            let next = unclean(image, told, (topic.id(), index), partition)?;
+            let next = unclean(image, reports, (topic, index), partition)?;
             Ok(unclean_change(topic.id(), index, partition, &next))
         }
     }
@@ -164,21 +171,27 @@ pub(super) fn preferred(
     Ok(next)
 }
 
-/// The partition with the live replica as its leader that has the most records, as far as brokers have told, or else is
+/// The partition with the live replica as its leader that has the most records, as far as brokers have reported, or else is
 /// likely to have them.
 pub(super) fn unclean(
     image: &MetadataImage,
-    told: &ToldLogs,
-    place: (TopicId, PartitionIndex),
+    reports: &LogReports,
+    (topic, index): (&TopicImage, PartitionIndex),
     partition: &PartitionRegistration,
 ) -> Result<PartitionRegistration, Refusal> {
     if partition.leader.is_some() {
         return Err(Refusal::NotNeeded);
     }
-    if partition.lacks_complete_replica()
-        && let Some(next) = told.most_complete(image, place, partition)
-    {
-        return Ok(next);
+    if partition.lacks_complete_replica() {
+        let found = (topic, index, partition);
+        let brokers = reports.brokers(image);
+        match reports.decide(image, found, &brokers, AcceptedLoss::Anything) {
+            Ok(election) => return Ok(election.partition),
+            // After a restore, the order of the replicas says nothing about their records.
+            Err(blocker) if partition.awaits_logs() => return Err(Refusal::Blocked(blocker)),
+            // Brokers of version 0.1.0 never report.
+            Err(_) => {}
+        }
     }
     // Ordered by how many records they are likely to have. A live member of ISR or ELR would already be the leader.
     let candidates = [

@@ -37,11 +37,11 @@ mod placement;
 mod producer_ids;
 mod quotas;
 mod reassignments;
+mod recovery;
 mod registration;
 mod scram;
 mod settings;
 mod tokens;
-mod told_logs;
 mod topic_name;
 mod upkeep;
 
@@ -70,6 +70,7 @@ pub use reassignments::{
     Ongoing, Reassignment, Refusal as ReassignmentRefusal, alter_partition_reassignments,
     list_partition_reassignments,
 };
+pub use recovery::{LogReports, RecoveryRound, recover};
 pub use registration::{Registered, RegistrationRefusal, is_outdated, register_broker};
 pub use scram::{Refusal as ScramRefusal, alter_scram};
 pub use settings::{FirstUser, Settings};
@@ -77,7 +78,6 @@ pub use tokens::{
     Asked as TokenAsked, Refusal as TokenRefusal, create_token, expire_token,
     remove_expired_tokens, renew_token,
 };
-pub use told_logs::{ToldLogs, lead_found};
 pub use topic_name::{InvalidName, check_topic_name};
 pub use upkeep::{
     Offline, balance_leaders, elect_unclean, grow_internal_topics, offline, relieve_draining,

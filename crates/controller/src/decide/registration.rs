@@ -100,31 +100,11 @@ pub fn register_broker(
         // Replay handles a lossy restart. After a clean shutdown all disks were in order.
         v1::Restart::Clean | v1::Restart::Lossy => Vec::new(),
     };
-    if let Some(loss) = loss_since_backup(known, broker) {
-        let fewer = image.without_candidate(broker.broker_id, loss).into_iter();
-        let changes = fewer.filter_map(|(topic, index, next)| {
-            change(topic.id(), index, topic.partition(index)?, &next)
-        });
-        records.extend(changes);
-    }
     records.push(record(broker, true, restart).into());
     Ok(Decision {
         records,
         response: Registered::AtCommit,
     })
-}
-
-/// What a broker may have lost that [waits for its logs](metadata::PartitionRegistration::awaits_logs) since a restore.
-fn loss_since_backup(known: &BrokerRegistration, broker: &Registration) -> Option<Loss> {
-    // The backup knows the broker, and no process has ever run on its disks.
-    let is_new = broker.restart == v1::Restart::Clean
-        && broker.previous_broker_epoch == BrokerEpoch::NONE
-        && known.is_of_backup();
-    match broker.restart {
-        _ if is_new => Some(Loss::Everything),
-        v1::Restart::Lossy => Some(Loss::Unflushed),
-        v1::Restart::Clean | v1::Restart::ProcessCrash => None,
-    }
 }
 
 /// Whether the broker reports a clean shutdown, but not that of the last registered process.

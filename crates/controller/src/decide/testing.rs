@@ -19,7 +19,7 @@ use rpc::{HeartbeatState, IsrMember, PartitionUpdate, Registration};
 use types::{BrokerEpoch, DirectoryId, NodeId, Uuid};
 
 use super::{
-    QuorumMember, Sender, Settings, ToldLogs, activate, alter_partition, create_topics, fence,
+    LogReports, QuorumMember, Sender, Settings, activate, alter_partition, create_topics, fence,
     heartbeat, register_broker,
 };
 
@@ -34,7 +34,7 @@ pub(crate) struct Cluster {
     /// All controllers.
     pub(crate) quorum: Vec<QuorumMember>,
     /// What brokers have told of their logs.
-    pub(crate) told: ToldLogs,
+    pub(crate) reports: LogReports,
     /// The broker that forwards the requests.
     pub(crate) via: Option<NodeId>,
 }
@@ -47,7 +47,7 @@ impl Cluster {
             settings: settings(),
             random: StdRng::from_seed([7; 32]),
             quorum: Vec::new(),
-            told: ToldLogs::default(),
+            reports: LogReports::default(),
             via: None,
         };
         let id = Some("J7s9e8PPTKOO47PxzI39VA");
@@ -193,6 +193,7 @@ pub(crate) fn settings() -> Settings {
 /// Kafka's defaults.
 pub(crate) fn elections() -> config::server::Elections {
     config::server::Elections {
+        auto_recovery_enable: false,
         auto_leader_rebalance_enable: true,
         leader_imbalance_check_interval_seconds: 300,
         unclean_leader_election_interval: std::time::Duration::from_secs(300),

@@ -12,7 +12,7 @@ use super::partition_change::{change, unclean_change};
 use super::placement;
 use super::reassignments::grown;
 use super::topic_name::{INTERNAL_REPLICATION_FACTOR, is_internal};
-use super::{Settings, ToldLogs};
+use super::{LogReports, Settings};
 
 /// How many partitions one round changes at most. The next round continues.
 const ROUND_MAX: usize = 10_000;
@@ -76,14 +76,13 @@ pub fn grow_internal_topics(
     records
 }
 
-/// Elects replicas that are not in sync, for partitions without a leader whose topics allow it. Since a restore their
-/// brokers may not have returned yet while `may_be_missing`.
+/// Elects replicas that are not in sync, for partitions without a leader whose topics allow it. After a restore that
+/// waits until all brokers are back, because any of them may have all records.
 #[must_use]
 pub fn elect_unclean(
     image: &MetadataImage,
     settings: &Settings,
-    told: &ToldLogs,
-    may_be_missing: bool,
+    reports: &LogReports,
 ) -> Vec<MetadataRecord> {
     let is_true = |value: &str| value.trim().eq_ignore_ascii_case("true");
     let all = image.config(ResourceKind::Broker, "", UNCLEAN);
@@ -95,6 +94,7 @@ pub fn elect_unclean(
         own.map_or(all, is_true) && !is_internal(topic.name())
     };
     let mut records = Vec::new();
+    let may_be_missing = !reports.are_complete(image);
     let mut last: Option<(TopicId, bool)> = None;
     for (topic, index, partition) in image.offline_partitions() {
         let known = last.filter(|(id, _)| *id == topic.id());
@@ -102,7 +102,7 @@ pub fn elect_unclean(
         if !is_allowed || (may_be_missing && partition.awaits_logs()) {
             continue;
         }
-        let Ok(next) = unclean(image, told, (topic.id(), index), partition) else {
+        let Ok(next) = unclean(image, reports, (topic, index), partition) else {
             continue;
         };
         tracing::error!(
@@ -264,11 +264,11 @@ mod tests {
         assert_eq!((lost.waiting_count, lost.lost_count), (0, 1));
         assert_eq!(lost.examples, [("t".to_owned(), 0)]);
         assert_eq!(
-            elect_unclean(&cluster.image, &cluster.settings, &cluster.told, false),
+            elect_unclean(&cluster.image, &cluster.settings, &cluster.reports),
             []
         );
         set(&mut cluster, v1::ResourceType::Topic, "t", UNCLEAN, "true");
-        let records = elect_unclean(&cluster.image, &cluster.settings, &cluster.told, false);
+        let records = elect_unclean(&cluster.image, &cluster.settings, &cluster.reports);
         cluster.commit(&records);
         // The last leader is elected first.
         assert_eq!(cluster.partition("t", 0).leader, Some(ONE));
@@ -324,7 +324,7 @@ mod tests {
         cluster.join(&wiped);
         assert_eq!(offline(&cluster.image).lost_count, 1);
         assert_eq!(
-            elect_unclean(&cluster.image, &cluster.settings, &cluster.told, false),
+            elect_unclean(&cluster.image, &cluster.settings, &cluster.reports),
             []
         );
     }

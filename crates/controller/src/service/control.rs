@@ -266,14 +266,14 @@ impl Control for ControlService {
         request: Request<wire::TellLogsRequest>,
     ) -> Result<Response<wire::TellLogsResponse>, Status> {
         let request = server::told_logs(&request.into_inner());
-        let (broker, epoch, logs) = request.map_err(|e| invalid(&e))?;
+        let (broker, epoch, report) = request.map_err(|e| invalid(&e))?;
         let asked = self.mailbox.ask(|reply| Event::TellLogs {
             sender: Sender { broker, epoch },
-            logs,
+            report,
             reply,
         });
-        asked.await.map_err(|refusal| self.refused(refusal))?;
-        Ok(Response::new(wire::TellLogsResponse {}))
+        let blockers = asked.await.map_err(|refusal| self.refused(refusal))?;
+        Ok(Response::new(wire::TellLogsResponse { blockers }))
     }
 
     async fn describe_quorum(

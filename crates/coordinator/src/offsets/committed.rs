@@ -21,6 +21,8 @@ pub(crate) struct Committed {
     pub(crate) expire_timestamp: Option<TimestampMs>,
     /// The topic; zero if it was committed in a version that does not say.
     pub(crate) topic_id: TopicId,
+    /// Set if its partition did not exist when the shard was loaded. Not stored.
+    pub(crate) is_orphaned: bool,
 }
 
 impl Committed {
@@ -34,6 +36,7 @@ impl From<&OffsetCommitValue> for Committed {
     fn from(value: &OffsetCommitValue) -> Self {
         let expires = value.expire_timestamp != NONE;
         Self {
+            is_orphaned: false,
             offset: value.offset,
             leader_epoch: value.leader_epoch,
             metadata: (*value.metadata).into(),

@@ -201,7 +201,7 @@ enum Topic {
     Same,
     /// No topic has its name.
     Gone,
-    /// A later topic has its name.
+    /// A later topic has its name, or its partition was lost in a restore.
     Recreated,
 }
 
@@ -209,7 +209,7 @@ impl Topic {
     fn of(committed: &Committed, name: &str, image: &MetadataImage) -> Self {
         match image.topic(name) {
             None => Self::Gone,
-            Some(topic) if committed.belongs_to(topic.id()) => Self::Same,
+            Some(topic) if committed.belongs_to(topic.id()) && !committed.is_orphaned => Self::Same,
             Some(_) => Self::Recreated,
         }
     }

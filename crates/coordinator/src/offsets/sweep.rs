@@ -7,6 +7,7 @@
 //!  an open transaction has one       never, as long as it is open
 //!  the consumer said until when      then
 //!  the topic is gone                 now
+//!  the partition is gone (restore)   now
 //!  members read the topic            never
 //!  members are joining               never, as long as they do
 //!  the group is empty                offsets.retention.minutes after it became empty
@@ -20,7 +21,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Change, Delta};
+use metadata::{Change, Delta, MetadataImage};
 use types::TimestampMs;
 
 use super::delete::{tombstone, tombstone_bytes};
@@ -64,6 +65,25 @@ impl Offsets {
             false => env.settings.offsets_retention_check_interval,
         };
         env.timers.arm(timer(), env.now.monotonic + wait);
+    }
+
+    /// Marks the offsets of partitions that their topic does not have.
+    pub(crate) fn find_orphans(&mut self, image: &MetadataImage) {
+        for (name, partitions) in self.groups.values_mut().flatten() {
+            let Some(topic) = image.topic(name) else {
+                continue;
+            };
+            for (index, committed) in partitions {
+                committed.is_orphaned = topic.partition(*index).is_none();
+            }
+        }
+    }
+
+    pub(crate) fn has_orphans(&self) -> bool {
+        let topics = self.groups.values().flat_map(BTreeMap::values);
+        topics
+            .flat_map(BTreeMap::values)
+            .any(|committed| committed.is_orphaned)
     }
 
     /// Topics changed: offsets of those that are gone go too, in a sweep that begins now.

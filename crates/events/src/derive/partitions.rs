@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use metadata::recovery::LOSSLESS_REASON;
 use metadata::{MetadataImage, PartitionRegistration};
 use serde_json::json;
 use types::NodeId;
@@ -75,15 +76,20 @@ impl Changed<'_> {
             Some(leader) => {
                 let is_unclean = !before.isr.contains(&leader)
                     && !before.elr.contains(&leader)
-                    && !before.adding_replicas.contains(&leader);
+                    && !before.adding_replicas.contains(&leader)
+                    && reason != Some(LOSSLESS_REASON);
                 let event = told.add(Code::LeaderElected, self.about, || {
                     let instead = former
                         .map(|id| format!(" instead of {id}"))
                         .unwrap_or_default();
-                    let risk = if is_unclean {
-                        "; it was out of sync, so records may be lost"
-                    } else {
-                        ""
+                    let risk = match reason {
+                        Some(reason) if before.lacks_complete_replica() => {
+                            format!(" after {reason}")
+                        }
+                        _ if is_unclean => {
+                            "; it was out of sync, so records may be lost".to_owned()
+                        }
+                        _ => String::new(),
                     };
                     let details = json!({
                         "leader": leader.0,

@@ -7,7 +7,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 
 use super::values::{
-    BatchSummary, ChunkDigest, MissingRecords, PartitionId, Range, Refusal, Replica,
+    BatchSummary, ChunkDigest, DataLossReport, PartitionId, Range, Refusal, Replica,
 };
 use super::wire as convert;
 use crate::proto::audit::v1 as wire;
@@ -79,7 +79,7 @@ impl AuditClient {
         replicas.iter().map(read).collect()
     }
 
-    /// The records that the broker's replicas should have but have lost. Empty if the broker's version does not support
+    /// The records that the broker has lost or discarded. Empty if the broker's version does not support
     /// the request.
     ///
     /// # Errors
@@ -87,16 +87,16 @@ impl AuditClient {
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub async fn missing(&self, timeout: Duration) -> Result<Vec<MissingRecords>, Error> {
+    pub async fn data_loss(&self, timeout: Duration) -> Result<DataLossReport, Error> {
         let mut request = Request::new(wire::MissingRequest {});
         request.set_timeout(timeout);
         let reply = match self.stub.clone().missing(request).await {
-            Err(status) if status.code() == Code::Unimplemented => return Ok(Vec::new()),
+            Err(status) if status.code() == Code::Unimplemented => {
+                return Ok(DataLossReport::default());
+            }
             reply => reply.map_err(|status| Error::from_status(&status))?,
         };
-        let missing = reply.into_inner().missing;
-        let read = |missing| convert::missing_from_wire(missing).ok_or(Error::Malformed);
-        missing.iter().map(read).collect()
+        convert::data_loss_from_wire(reply.into_inner()).ok_or(Error::Malformed)
     }
 
     /// One digest for each chunk of `chunk_offsets` offsets that contains the beginning of a batch, in order.

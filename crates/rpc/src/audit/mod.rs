@@ -18,7 +18,8 @@ mod wire;
 
 pub use client::{AuditClient, BatchStream, DigestStream, Error};
 pub use digest::Digester;
-pub use service::{Auditor, Audits, Piece, PieceFuture, SCANS_MAX, service};
+pub use service::{Auditor, Audits, DataLossFuture, Piece, PieceFuture, SCANS_MAX, service};
 pub use values::{
-    BatchSummary, ChunkDigest, MissingRecords, PartitionId, Range, Refusal, Replica, ReplicaState,
+    BatchSummary, ChunkDigest, DataLossReport, MissingRecords, PartitionId, Range, Refusal,
+    Replica, ReplicaState,
 };

@@ -13,7 +13,7 @@ use types::Offset;
 
 use super::digest::Digester;
 use super::values::{
-    BatchSummary, ChunkDigest, MissingRecords, PartitionId, Range, Refusal, Replica,
+    BatchSummary, ChunkDigest, DataLossReport, PartitionId, Range, Refusal, Replica,
 };
 use super::wire as convert;
 use crate::proto::audit::v1 as wire;
@@ -40,13 +40,16 @@ pub struct Piece {
 /// A portion that is being read.
 pub type PieceFuture = Pin<Box<dyn Future<Output = Result<Piece, Refusal>> + Send>>;
 
+/// A [`DataLossReport`] that is being read.
+pub type DataLossFuture = Pin<Box<dyn Future<Output = Result<DataLossReport, Refusal>> + Send>>;
+
 /// Gives access to the broker's replicas.
 pub trait Auditor: Send + Sync + 'static {
     /// The state and offsets of a replica. Must not block.
     fn position(&self, partition: PartitionId) -> Replica;
 
-    /// The records that this broker's replicas should have but have lost. Must not block.
-    fn missing(&self) -> Vec<MissingRecords>;
+    /// The records that this broker has lost or discarded. Must not block.
+    fn data_loss(&self) -> DataLossFuture;
 
     /// Reads about a megabyte of batches, beginning at `range.from_offset`. Must not block: the future waits while
     /// another thread reads.
@@ -114,11 +117,9 @@ impl Audit for Audits {
         request: Request<wire::MissingRequest>,
     ) -> Result<Response<wire::MissingResponse>, Status> {
         check(&request)?;
-        let missing = self.auditor.missing();
-        let missing = missing.iter().take(convert::MISSING_MAX);
-        Ok(Response::new(wire::MissingResponse {
-            missing: missing.map(convert::missing_to_wire).collect(),
-        }))
+        let report = self.auditor.data_loss().await;
+        let report = report.map_err(|refusal| convert::refusal_to_status(&refusal))?;
+        Ok(Response::new(convert::data_loss_to_wire(report)))
     }
 
     async fn digests(

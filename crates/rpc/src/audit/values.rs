@@ -39,6 +39,18 @@ pub struct Replica {
     pub log_end_offset: Offset,
 }
 
+/// What a broker knows about lost records.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DataLossReport {
+    /// Records whose files are gone.
+    pub missing: Vec<MissingRecords>,
+    /// Records that the broker has truncated below its high watermark or set aside. Each range has the leader epoch of
+    /// its last record if the partition's leader may have it, else [`LeaderEpoch::NONE`].
+    pub discarded: Vec<(MissingRecords, LeaderEpoch)>,
+    /// Why the controller leaves partitions without a complete replica offline.
+    pub recovery_blockers: Vec<String>,
+}
+
 /// Records that a replica should have but has lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MissingRecords {

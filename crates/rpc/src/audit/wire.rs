@@ -4,7 +4,8 @@ use tonic::{Code, Status};
 use types::{LeaderEpoch, Offset, TopicId, Uuid};
 
 use super::values::{
-    BatchSummary, ChunkDigest, MissingRecords, PartitionId, Range, Refusal, Replica, ReplicaState,
+    BatchSummary, ChunkDigest, DataLossReport, MissingRecords, PartitionId, Range, Refusal,
+    Replica, ReplicaState,
 };
 use crate::client::uuid_to_wire;
 use crate::proto::audit::v1 as wire;
@@ -13,7 +14,7 @@ use wire::replica::State;
 /// The largest number of partitions in a request for positions.
 pub(super) const PARTITIONS_MAX: usize = 10_000;
 /// The largest number of ranges of lost records in an answer.
-pub(super) const MISSING_MAX: usize = 10_000;
+const MISSING_MAX: usize = 10_000;
 
 pub(super) fn partition_to_wire(partition: &PartitionId) -> wire::Partition {
     wire::Partition {
@@ -97,7 +98,34 @@ pub(super) fn replica_from_wire(replica: &wire::Replica) -> Option<Replica> {
     })
 }
 
-pub(super) fn missing_to_wire(missing: &MissingRecords) -> wire::MissingRecords {
+pub(super) fn data_loss_to_wire(report: DataLossReport) -> wire::MissingResponse {
+    let missing = report.missing.iter().take(MISSING_MAX);
+    let discarded = report.discarded.iter().take(MISSING_MAX);
+    let discarded = discarded.map(|(records, last_epoch)| wire::DiscardedRecords {
+        records: Some(missing_to_wire(records)),
+        last_epoch: last_epoch.0,
+    });
+    wire::MissingResponse {
+        missing: missing.map(missing_to_wire).collect(),
+        discarded: discarded.collect(),
+        recovery_blockers: report.recovery_blockers,
+    }
+}
+
+pub(super) fn data_loss_from_wire(response: wire::MissingResponse) -> Option<DataLossReport> {
+    let missing = response.missing.iter().map(missing_from_wire);
+    let discarded = response.discarded.iter().map(|discarded| {
+        let records = missing_from_wire(discarded.records.as_ref()?)?;
+        Some((records, LeaderEpoch(discarded.last_epoch)))
+    });
+    Some(DataLossReport {
+        missing: missing.collect::<Option<_>>()?,
+        discarded: discarded.collect::<Option<_>>()?,
+        recovery_blockers: response.recovery_blockers,
+    })
+}
+
+fn missing_to_wire(missing: &MissingRecords) -> wire::MissingRecords {
     wire::MissingRecords {
         partition: Some(partition_to_wire(&missing.partition)),
         from_offset: missing.from_offset,
@@ -105,7 +133,7 @@ pub(super) fn missing_to_wire(missing: &MissingRecords) -> wire::MissingRecords 
     }
 }
 
-pub(super) fn missing_from_wire(missing: &wire::MissingRecords) -> Option<MissingRecords> {
+fn missing_from_wire(missing: &wire::MissingRecords) -> Option<MissingRecords> {
     Some(MissingRecords {
         partition: partition_from_wire(missing.partition.as_ref()?).ok()?,
         from_offset: missing.from_offset,

@@ -19,7 +19,7 @@ use crate::Error;
 use crate::alter_partitions::{self, PartitionAnswer, PartitionUpdate};
 use crate::assign_directories::{self, DirectoryAnswer, DirectoryAssignment};
 use crate::proto::control::v1 as wire;
-use crate::tell_logs::{self, ToldLog};
+use crate::tell_logs::{self, BrokerLogReport};
 use attempts::Attempts;
 use pool::{Lane, Pool, Stub};
 
@@ -212,8 +212,8 @@ impl ControllerClient {
         assign_directories::response_from_wire(&reply, assignments.len())
     }
 
-    /// Tells the active controller what this broker has of partitions that no replica is known to have all of. There
-    /// may be [`LOGS_MAX`](tell_logs::LOGS_MAX) of them. The next active controller does not know it.
+    /// Reports this broker's logs of partitions that lack a complete replica. The report is not stored, so the next
+    /// active controller needs it again. Returns why partitions stay offline.
     ///
     /// # Errors
     /// `StaleBrokerEpoch`, `BrokerIdNotRegistered`, [`Error::NoController`] after `timeout`.
@@ -224,16 +224,15 @@ impl ControllerClient {
         &self,
         broker: NodeId,
         broker_epoch: BrokerEpoch,
-        logs: &[ToldLog],
+        report: &BrokerLogReport,
         timeout: Duration,
-    ) -> Result<(), Error> {
-        let request = tell_logs::request_to_wire(broker, broker_epoch, logs);
+    ) -> Result<Vec<String>, Error> {
+        let request = tell_logs::request_to_wire(broker, broker_epoch, report);
         let told = self.call(timeout, |mut stub, bound| {
             let request = bounded(request.clone(), bound);
             async move { stub.tell_logs(request).await }
         });
-        let wire::TellLogsResponse {} = told.await?;
-        Ok(())
+        Ok(told.await?.blockers)
     }
 
     /// The voters and observers of the quorum, with their offsets.

@@ -7,11 +7,12 @@
 //!
 //! A start that finds the folder under its former name decides about it as about any other.
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use types::TopicPartition;
+use types::{Offset, TopicPartition};
 
 use super::LogDirs;
 use super::dir::Dir;
@@ -119,16 +120,24 @@ impl LogDirs {
     }
 
     /// Sets aside a log that the metadata does not know: renames its folder to `…-stray`, where it stays until an
-    /// operator removes it.
+    /// operator removes it. Notes its records as [discarded](crate::DiscardedRecords), and returns their offsets.
     ///
     /// # Errors
     /// As [`delete_log`](Self::delete_log).
-    pub fn set_aside_stray(&self, topic_partition: &TopicPartition) -> Result<(), Error> {
+    pub fn set_aside_stray(
+        &self,
+        topic_partition: &TopicPartition,
+    ) -> Result<Range<Offset>, Error> {
         let _changing = self.changing.lock();
-        match self.retire(topic_partition, "the log was set aside")? {
-            Some(retired) => self.rename_stray(&retired.dir, topic_partition).map(drop),
-            None => Ok(()),
+        let open = self.logs.read().get(topic_partition).cloned();
+        let offsets = match open {
+            Some(open) => open.dir.state().lock(&open.log)?.note_set_aside(true),
+            None => 0..0,
+        };
+        if let Some(retired) = self.retire(topic_partition, "the log was set aside")? {
+            self.rename_stray(&retired.dir, topic_partition)?;
         }
+        Ok(offsets)
     }
 
     pub(super) fn rename_stray(
@@ -174,7 +183,7 @@ impl LogDirs {
         Ok(to)
     }
 
-    fn sync_names(&self, dir: &Dir) -> Result<(), Error> {
+    pub(super) fn sync_names(&self, dir: &Dir) -> Result<(), Error> {
         let synced = self.deps.disk.sync_dir(dir.path());
         synced.map_err(|e| dir.state().on_error(Error::io(dir.path(), e)))
     }

@@ -48,7 +48,10 @@ impl LogDirs {
         for (name, mut dirs) in holders.into_iter().filter(|(_, dirs)| dirs.len() > 1) {
             dirs.retain(|dir| {
                 let decision = self.decide_on(dir, name, decide);
-                !matches!(decision, Ok((_, LoadDecision::Stray)))
+                !matches!(
+                    decision,
+                    Ok((_, LoadDecision::Stray | LoadDecision::Displaced { .. }))
+                )
             });
             if dirs.len() > 1 {
                 let directories = dirs.iter().map(|dir| dir.directory_id());

@@ -1,17 +1,18 @@
 //! Opens the logs found on disk, several at a time.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
 
 use parking_lot::Mutex;
-use types::{DirectoryId, TopicId, TopicPartition};
+use types::{DirectoryId, Offset, TopicId, TopicPartition};
 
 use super::dir::{Checkpoint, Dir};
 use super::duplicate_logs::DuplicateLogs;
 use super::parallel::{LISTING_THREADS, for_each};
-use super::set_aside::{DELETE_SUFFIX, STRAY_SUFFIX};
+use super::set_aside::DELETE_SUFFIX;
 use super::{LogDirs, OpenLog, Restart};
 use crate::files::names::{self, Kind};
 use crate::log::{Summary, read_topic_id};
@@ -30,6 +31,13 @@ pub enum LoadDecision {
     OpenIn(DirectoryId, LogConfig),
     /// This node has no such replica: rename the folder to `…-stray` and leave it.
     Stray,
+    /// As `Stray`, for a log of a topic that exists. Its records are noted as [discarded](crate::DiscardedRecords).
+    Displaced {
+        /// The settings with which the log is read.
+        config: LogConfig,
+        /// Whether the partition has replicas on other nodes, which may have these records.
+        may_be_copied: bool,
+    },
 }
 
 /// What loading found.
@@ -41,6 +49,8 @@ pub struct LoadReport {
     pub failed: Vec<(TopicPartition, Error)>,
     /// Folders that were set aside.
     pub strays: Vec<PathBuf>,
+    /// The [displaced](LoadDecision::Displaced) logs among them, with the offsets of their records.
+    pub displaced: Vec<(TopicPartition, Range<Offset>)>,
 }
 
 /// Decides for each log found how to open it.
@@ -79,52 +89,6 @@ impl LogDirs {
             dir.on_recovered();
         }
         report.into_inner()
-    }
-
-    /// Gives the logs that were set aside their names again, if they are wanted and no other log has the name, so that
-    /// [`LogDirs::load`] finds them. Their lines in the checkpoints are gone, so they are read as a whole.
-    pub fn bring_back_strays(&self, is_wanted: &dyn Fn(&TopicPartition, TopicId) -> bool) {
-        for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
-            if let Err(error) = self.bring_back(dir, is_wanted) {
-                tracing::warn!(dir = %dir.path().display(), %error, "logs that were set aside stay there");
-            }
-        }
-    }
-
-    fn bring_back(
-        &self,
-        dir: &Dir,
-        is_wanted: &dyn Fn(&TopicPartition, TopicId) -> bool,
-    ) -> Result<(), Error> {
-        let disk = &self.deps.disk;
-        let failed = |error: std::io::Error| Error::io(dir.path(), error);
-        for entry in disk.list(dir.path()).map_err(failed)? {
-            let name = entry.name.strip_suffix(STRAY_SUFFIX);
-            let Some(partition) = name.and_then(TopicPartition::from_dir_name) else {
-                continue;
-            };
-            let stray = dir.path().join(&entry.name);
-            let topic_id = read_topic_id(disk, &stray)?;
-            if !topic_id.is_some_and(|id| is_wanted(&partition, id)) || self.has_log(&partition)? {
-                continue;
-            }
-            let renamed = disk.rename(&stray, &dir.path().join(partition.to_string()));
-            renamed
-                .and_then(|()| disk.sync_dir(dir.path()))
-                .map_err(failed)?;
-            tracing::info!(%partition, "a log that was set aside is looked at again");
-        }
-        Ok(())
-    }
-
-    /// Whether any directory has a folder of that name.
-    fn has_log(&self, partition: &TopicPartition) -> Result<bool, Error> {
-        let mut online = self.dirs.iter().filter(|dir| !dir.is_offline());
-        online.try_fold(false, |has, dir| {
-            let path = dir.path().join(partition.to_string());
-            let exists = self.deps.disk.exists(&path);
-            Ok(has || exists.map_err(|error| Error::io(&path, error))?)
-        })
     }
 
     /// Call this once the broker's registration has told the cluster what [`LogDirs::restart`] returned. It removes the
@@ -206,6 +170,26 @@ impl LogDirs {
                     is_replica(Some(directory))?.then_some(config)
                 }
                 LoadDecision::Stray => None,
+                LoadDecision::Displaced {
+                    config,
+                    may_be_copied,
+                } => {
+                    let options = options(dir, &topic_partition, topic_id, config);
+                    match Log::open_in(options, self.deps.clone(), dir.state().clone()) {
+                        Ok((log, _)) => {
+                            let offsets = log.note_set_aside(may_be_copied);
+                            let displaced = (topic_partition.clone(), offsets);
+                            report.lock().displaced.push(displaced);
+                        }
+                        Err(error) if error.is_failed_sync() => {
+                            return Err(dir.state().on_error(error));
+                        }
+                        Err(error) => {
+                            tracing::warn!(partition = %topic_partition, %error, "a log that is set aside cannot be read");
+                        }
+                    }
+                    None
+                }
             };
             if let Some(config) = config {
                 let opened = self.open_log(dir, &topic_partition, topic_id, config, summary)?;

@@ -3,7 +3,7 @@
 //! ```text
 //!  <log dir>/.lock  meta.properties  .kafka_cleanshutdown  boot-id
 //!            recovery-point-offset-checkpoint  log-start-offset-checkpoint
-//!            replication-offset-checkpoint  cleaner-offset-checkpoint  log-summaries
+//!            replication-offset-checkpoint  cleaner-offset-checkpoint  log-summaries  recovery-state  discarded/
 //!            topic-0/…  topic-1/…  topic-0.<32 hex digits>-delete/…  topic-7-stray/…
 //! ```
 //!
@@ -28,6 +28,7 @@ mod identity;
 mod load;
 mod lost_folder;
 mod parallel;
+mod recovery;
 mod reopen;
 mod rounds;
 mod set_aside;

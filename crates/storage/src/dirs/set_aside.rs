@@ -10,14 +10,14 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use types::{TimestampMs, TopicPartition};
+use types::{PartitionIndex, TimestampMs, TopicPartition};
 
 use crate::disk::NAME_BYTES_MAX;
 
 /// The end of the name of a folder that waits for its removal.
 pub(super) const DELETE_SUFFIX: &str = "-delete";
 /// The end of the name of a folder that the metadata does not know.
-pub(super) const STRAY_SUFFIX: &str = "-stray";
+const STRAY_SUFFIX: &str = "-stray";
 
 /// Makes names unique that are created within one millisecond.
 static RENAME_COUNT: AtomicU64 = AtomicU64::new(0);
@@ -37,6 +37,14 @@ pub(super) fn stray_name(topic_partition: &TopicPartition) -> Option<String> {
 /// Like [`stray_name`], but unique.
 pub(super) fn unique_stray_name(topic_partition: &TopicPartition, now_ms: TimestampMs) -> String {
     unique_name(topic_partition, now_ms, STRAY_SUFFIX)
+}
+
+/// The partition index in the name of a stray folder, and the part that makes the name unique. That part is empty in
+/// the first name that a partition's strays get, and sorts by time in the others.
+pub(super) fn parse_stray_name(name: &str) -> Option<(PartitionIndex, &str)> {
+    let (_topic, tail) = name.strip_suffix(STRAY_SUFFIX)?.rsplit_once('-')?;
+    let (index, unique) = tail.split_once('.').unwrap_or((tail, ""));
+    Some((index.parse().ok()?, unique))
 }
 
 /// Kafka's format: 32 hexadecimal digits, and the topic cut so that the name fits.

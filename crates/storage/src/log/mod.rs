@@ -289,6 +289,12 @@ impl Log {
         self.epochs.latest()
     }
 
+    /// The leader epochs, each with its start offset, in ascending order. The last one may have no records.
+    #[must_use]
+    pub fn epochs(&self) -> &[(LeaderEpoch, Offset)] {
+        self.epochs.entries()
+    }
+
     /// The epoch of the batch with this offset; `NONE` if unknown.
     #[must_use]
     pub fn epoch_at(&self, offset: Offset) -> LeaderEpoch {

@@ -134,14 +134,75 @@ fn logs_that_were_set_aside_come_back_if_they_are_wanted_and_their_name_is_free(
     close(&dirs, 1);
     drop(dirs);
     let dirs = bench.open();
-    dirs.bring_back_strays(&|_, id| id != topic_id(9));
-    dirs.bring_back_strays(&|name, _| *name != tp(0));
+    let bring_back = |wanted: &dyn Fn(_, _) -> bool| {
+        dirs.bring_back_strays(&|id, index| wanted(id, index).then(|| tp(index)))
+    };
+    bring_back(&|id, _| id != topic_id(9)).unwrap();
+    bring_back(&|_, index| index != 0).unwrap();
     dirs.load(&|_, _| LoadDecision::Open(config()));
     let end = |partition| {
         let log = dirs.log(&tp(partition));
         log.map(|log| log.lock().log_end_offset())
     };
     assert_eq!([end(0), end(1), end(2)], [None, Some(3), Some(1)]);
+}
+
+#[test]
+fn a_stray_comes_back_in_place_of_another_topic_with_its_name_and_without_its_offsets() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    let name = TopicPartition::new("x".repeat(249), 0);
+    for (id, count) in [(1, 2), (1, 3), (2, 7)] {
+        append(
+            &dirs
+                .create_log(&name, topic_id(id), config(), None)
+                .unwrap(),
+            count,
+        );
+        if id == 1 {
+            dirs.set_aside_stray(&name).unwrap();
+        }
+    }
+    dirs.log(&name)
+        .unwrap()
+        .lock()
+        .increment_log_start(5)
+        .unwrap();
+    close(&dirs, 1);
+    drop(dirs);
+    let dirs = bench.open();
+    let wanted = |id, _| (id == topic_id(1)).then(|| name.clone());
+    dirs.bring_back_strays(&wanted).unwrap();
+    dirs.load(&|_, _| LoadDecision::Open(config()));
+    let log = dirs.log(&name).unwrap();
+    let log = log.lock();
+    let found = (log.topic_id(), log.log_start_offset(), log.log_end_offset());
+    assert_eq!(found, (Some(topic_id(1)), 0, 3));
+}
+
+#[test]
+fn the_records_of_a_displaced_log_are_noted_for_later_starts() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    append(&create(&dirs, 0), 3);
+    append(&create(&dirs, 1), 4);
+    let epoch = dirs.log(&tp(0)).unwrap().lock().latest_epoch();
+    close(&dirs, 1);
+    drop(dirs);
+    let dirs = bench.open();
+    let report = dirs.load(&|name, _| LoadDecision::Displaced {
+        config: config(),
+        may_be_copied: name.partition == 0,
+    });
+    assert_eq!((report.strays.len(), report.displaced.len()), (2, 2));
+    close(&dirs, 2);
+    drop(dirs);
+    let notes = bench.open().discarded().unwrap().into_iter();
+    let mut notes: Vec<_> = notes
+        .map(|n| (n.partition, n.offsets, n.last_epoch.0))
+        .collect();
+    notes.sort_by_key(|note| note.0);
+    assert_eq!(notes, [(0, 0..3, epoch.0), (1, 0..4, -1)]);
 }
 
 #[test]

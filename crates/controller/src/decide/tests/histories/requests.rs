@@ -13,11 +13,11 @@ use types::{BrokerEpoch, DirectoryId, NodeId, TopicId};
 
 use crate::decide::testing::{CONTROLLER, Cluster, registration};
 use crate::decide::{
-    Edit, EditKind, Election, Resource, Sender, Target, ToldLogs, activate, allocate_producer_ids,
-    alter_configs, alter_partition, alter_partition_reassignments, assign_directories,
-    balance_leaders, create_partitions, create_topics, delete_topics, elect_leaders, elect_unclean,
-    fence, grow_internal_topics, heartbeat, incremental_alter_configs, register_broker,
-    relieve_draining, unregister_broker,
+    Edit, EditKind, Election, LogReports, Resource, Sender, Target, activate,
+    allocate_producer_ids, alter_configs, alter_partition, alter_partition_reassignments,
+    assign_directories, balance_leaders, create_partitions, create_topics, delete_topics,
+    elect_leaders, elect_unclean, fence, grow_internal_topics, heartbeat,
+    incremental_alter_configs, register_broker, relieve_draining, unregister_broker,
 };
 
 #[derive(Clone, Debug)]
@@ -233,7 +233,7 @@ impl Cluster {
                 } else {
                     Election::Preferred
                 };
-                elect_leaders(image, &ToldLogs::default(), election, None).records
+                elect_leaders(image, &LogReports::default(), election, None).records
             }
             AnyRequest::Reassign {
                 name,
@@ -278,7 +278,7 @@ impl Cluster {
                     let more = match step {
                         0 => relieve_draining(&next),
                         1 => grow_internal_topics(&next, random),
-                        2 => elect_unclean(&next, settings, &ToldLogs::default(), false),
+                        2 => elect_unclean(&next, settings, &LogReports::default()),
                         _ => balance_leaders(&next).0,
                     };
                     next = replay_more(&next, &more).expect("it fits").0;

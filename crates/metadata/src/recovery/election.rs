@@ -1,0 +1,308 @@
+//! The rule that chooses a leader from the reports of brokers.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fmt;
+
+use types::{DirectoryId, NodeId, Offset};
+
+use super::{LogPosition, RecoveryState};
+use crate::derive::Loss;
+use crate::{MetadataImage, PartitionRegistration, TopicImage};
+
+/// The reason that is recorded with an election that loses no acknowledged record.
+pub const LOSSLESS_REASON: &str = "a recovery without loss";
+
+/// What a broker reports about one partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogReport {
+    /// The log, which is empty if the broker has none. `None` if there may be a log that cannot be read.
+    pub position: Option<LogPosition>,
+    /// Whether the broker syncs records before it acknowledges them (`flush.messages=1`).
+    pub is_durable: bool,
+}
+
+/// Which acknowledged records an election may give up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AcceptedLoss {
+    /// None. This is the default.
+    Nothing,
+    /// Those that no replica had flushed (`raudal.auto.recovery.enable`).
+    Unflushed,
+    /// All that the most complete live replica lacks: an unclean election.
+    Anything,
+}
+
+/// The outcome of a recovery.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecoveryElection {
+    /// The partition with its leader.
+    pub partition: PartitionRegistration,
+    /// The leader's log end offset if acknowledged records from there on may be lost; `None` if none are.
+    pub may_lack_from: Option<Offset>,
+}
+
+/// Why a partition stays offline.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RecoveryBlocker {
+    /// These brokers may have records, and have not reported or are fenced.
+    BrokersMissing(Vec<NodeId>),
+    /// These brokers may have a log that they cannot read.
+    LogsUnreadable(Vec<NodeId>),
+    /// These brokers have lost their [`RecoveryState`], so other brokers may be missing unnoticed.
+    PeersUnknown(Vec<NodeId>),
+    /// Every replica that had all records may have lost unflushed ones.
+    UnflushedLost,
+    /// These brokers have lost a disk, or have older data than the cluster expects.
+    DataLost(Vec<NodeId>),
+    /// No log has all records that may have been acknowledged.
+    LogsDiverge,
+    /// A log of this broker has a later epoch than the metadata.
+    LaterHistory(NodeId),
+}
+
+impl fmt::Display for RecoveryBlocker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let named = |ids: &[NodeId]| {
+            let plural = if ids.len() == 1 { "" } else { "s" };
+            let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
+            format!("broker{plural} {}", ids.join(", "))
+        };
+        match self {
+            Self::BrokersMissing(ids) => {
+                write!(f, "waiting for {}, which may have records", named(ids))
+            }
+            Self::LogsUnreadable(ids) => write!(f, "a log on {} cannot be read", named(ids)),
+            Self::PeersUnknown(ids) => write!(
+                f,
+                "it is unknown whether all brokers are back, because {} started on a new disk or on \
+                 data of an earlier version",
+                named(ids)
+            ),
+            Self::UnflushedLost => f.write_str(
+                "all in-sync replicas may have lost unflushed records, as in a power cut",
+            ),
+            Self::DataLost(ids) => write!(
+                f,
+                "{} may have had the only copy of some records, on a disk that was lost or set back",
+                named(ids)
+            ),
+            Self::LogsDiverge => f.write_str(
+                "the logs diverge, and it is unknown which of their last records were acknowledged",
+            ),
+            Self::LaterHistory(id) => write!(
+                f,
+                "a log on broker {id} is newer than the metadata, which were restored while the clock \
+                 was behind; set the clock and restore them again"
+            ),
+        }
+    }
+}
+
+/// A readable log, with what its broker has reported.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    broker: NodeId,
+    log: &'a LogPosition,
+    is_durable: bool,
+    state: &'a RecoveryState,
+}
+
+/// Chooses the leader of a partition that [lacks a complete replica](PartitionRegistration::lacks_complete_replica).
+///
+/// `brokers` are the registered brokers and all that a reported [`RecoveryState`] names. `report_of` returns the
+/// report of a broker's current process.
+///
+/// # Errors
+/// An election could lose more than `accepted`.
+pub fn decide<'a>(
+    image: &MetadataImage,
+    (topic, partition): (&TopicImage, &PartitionRegistration),
+    brokers: &BTreeSet<NodeId>,
+    report_of: &dyn Fn(NodeId) -> Option<(&'a LogReport, &'a RecoveryState)>,
+    accepted: AcceptedLoss,
+) -> Result<RecoveryElection, RecoveryBlocker> {
+    let last_complete = partition.last_complete_replica();
+    let is_last_intact = last_complete
+        .and_then(report_of)
+        .is_some_and(|(report, state)| report.is_durable && state.loss == Some(Loss::Unflushed));
+    let mut awaited = partition.replicas.clone();
+    if last_complete.is_none() {
+        // The partition may have been reassigned to any broker after the backup.
+        awaited.retain(|id| brokers.contains(id));
+        awaited.extend(brokers.iter().filter(|id| !partition.replicas.contains(id)));
+    }
+    let needs_all = accepted != AcceptedLoss::Anything && !is_last_intact;
+    let is_needed = |id: NodeId| accepted != AcceptedLoss::Anything && Some(id) == last_complete;
+    awaited.retain(|id| needs_all || is_needed(*id) || image.is_live(*id));
+
+    let (mut candidates, mut missing, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
+    for broker in awaited {
+        let Some((report, state)) = report_of(broker) else {
+            missing.push(broker);
+            continue;
+        };
+        match &report.position {
+            Some(log) => candidates.push(Candidate {
+                broker,
+                log,
+                is_durable: report.is_durable,
+                state,
+            }),
+            None if needs_all || is_needed(broker) => unreadable.push(broker),
+            None => {}
+        }
+    }
+    block_if_any(missing, RecoveryBlocker::BrokersMissing)?;
+    block_if_any(unreadable, RecoveryBlocker::LogsUnreadable)?;
+    let is_later = |found: &&Candidate<'_>| found.log.last_epoch() >= Some(partition.leader_epoch);
+    if let Some(later) = candidates.iter().find(is_later) {
+        return Err(RecoveryBlocker::LaterHistory(later.broker));
+    }
+    let best = most_complete(&candidates, last_complete)
+        .ok_or_else(|| RecoveryBlocker::BrokersMissing(partition.replicas.clone()))?;
+
+    let factor = partition.replication_factor();
+    let is_lossless = match (accepted, last_complete) {
+        (AcceptedLoss::Anything, _) => false,
+        (_, Some(last)) => check_last_complete(&candidates, last)?,
+        (_, None) => {
+            let min_isr = image.min_insync_replicas(topic.name(), factor);
+            check_restored(&candidates, best, (factor, min_isr))?
+        }
+    };
+    let is_lossless =
+        is_lossless && (candidates.iter()).all(|found| found.log.high_watermark <= best.end);
+    // Nothing better can come for a partition with one replica, as in `derive::after_loss`.
+    if !is_lossless && accepted == AcceptedLoss::Nothing && !is_only_copy(&candidates, factor) {
+        return Err(RecoveryBlocker::UnflushedLost);
+    }
+    Ok(RecoveryElection {
+        partition: led_by(image, partition, &candidates, best)?,
+        may_lack_from: (!is_lossless).then_some(best.end),
+    })
+}
+
+fn block_if_any(
+    mut brokers: Vec<NodeId>,
+    blocker: fn(Vec<NodeId>) -> RecoveryBlocker,
+) -> Result<(), RecoveryBlocker> {
+    if brokers.is_empty() {
+        return Ok(());
+    }
+    brokers.sort_unstable();
+    Err(blocker(brokers))
+}
+
+/// The log that covers most others, among those that cover the log of `last_complete`. Epoch and length decide only
+/// between diverging logs that nothing else tells apart.
+fn most_complete<'a>(
+    candidates: &[Candidate<'a>],
+    last_complete: Option<NodeId>,
+) -> Option<&'a LogPosition> {
+    let required = candidates
+        .iter()
+        .find(|found| Some(found.broker) == last_complete);
+    let with_records = || candidates.iter().filter(|found| found.log.end > 0);
+    let best = with_records().max_by_key(|found| {
+        let log = found.log;
+        let has_required = required.is_none_or(|required| log.covers(required.log));
+        let covered = with_records().filter(|other| log.covers(other.log)).count();
+        (has_required, covered, log.last_epoch(), log.end)
+    });
+    best.or_else(|| candidates.first()).map(|found| found.log)
+}
+
+/// After a power cut: `last` had all acknowledged records before it lost power. Returns whether it still has them.
+fn check_last_complete(
+    candidates: &[Candidate<'_>],
+    last: NodeId,
+) -> Result<bool, RecoveryBlocker> {
+    let found = candidates.iter().find(|found| found.broker == last);
+    // Without a reported loss, the controller has removed it from the ELR for a reason that the broker cannot see.
+    let found = found.filter(|found| found.state.loss == Some(Loss::Unflushed));
+    found
+        .map(|found| found.is_durable)
+        .ok_or_else(|| RecoveryBlocker::DataLost(vec![last]))
+}
+
+/// After a restore: at least `min_isr` brokers had all acknowledged records, and any of them may be among those. Returns
+/// whether one of them still has all, or only those that it had flushed.
+fn check_restored(
+    candidates: &[Candidate<'_>],
+    best: &LogPosition,
+    (factor, min_isr): (usize, usize),
+) -> Result<bool, RecoveryBlocker> {
+    let brokers_with = |is_counted: &dyn Fn(&Candidate<'_>) -> bool| -> Vec<NodeId> {
+        let counted = candidates.iter().filter(|found| is_counted(found));
+        counted.map(|found| found.broker).collect()
+    };
+    let without_peers = brokers_with(&|found| found.state.brokers.is_none());
+    block_if_any(without_peers, RecoveryBlocker::PeersUnknown)?;
+    // A single copy with records was not on the lost disk, and cannot have been rebuilt in part.
+    let is_only = is_only_copy(candidates, factor);
+    let lost_disk = brokers_with(&|found| {
+        found.state.loss == Some(Loss::Everything) && !(is_only && found.log.end > 0)
+    });
+    let lost_count = lost_disk.len();
+    if lost_count >= min_isr {
+        block_if_any(lost_disk, RecoveryBlocker::DataLost)?;
+    }
+    if !candidates.iter().all(|other| best.covers(other.log)) {
+        return Err(RecoveryBlocker::LogsDiverge);
+    }
+    let lost_tail =
+        brokers_with(&|found| found.state.loss == Some(Loss::Unflushed) && !found.is_durable);
+    Ok(lost_count + lost_tail.len() < min_isr)
+}
+
+fn is_only_copy(candidates: &[Candidate<'_>], replication_factor: usize) -> bool {
+    let with_records = candidates.iter().filter(|found| found.log.end > 0);
+    replication_factor == 1 && with_records.count() <= 1
+}
+
+/// The partition led by a live broker whose log equals `best`. If that broker is not a replica, the partition is
+/// reassigned to the brokers that have it.
+fn led_by(
+    image: &MetadataImage,
+    partition: &PartitionRegistration,
+    candidates: &[Candidate<'_>],
+    best: &LogPosition,
+) -> Result<PartitionRegistration, RecoveryBlocker> {
+    let is_replica = |id: &NodeId| partition.replicas.contains(id);
+    let mut equal: Vec<_> = candidates.iter().collect();
+    equal.retain(|found| found.log.end == best.end && found.log.covers(best));
+    equal.retain(|found| best.end > 0 || is_replica(&found.broker));
+    // A replica that missed a deletion would serve the deleted records again.
+    let start = equal.iter().map(|found| found.log.start).max();
+    equal.retain(|found| Some(found.log.start) == start);
+    let equal: Vec<_> = equal.iter().map(|found| found.broker).collect();
+    let live = equal.iter().copied().filter(|id| image.is_live(*id));
+    let Some(leader) = live.min_by_key(|id| (!is_replica(id), image.is_draining(*id))) else {
+        let missing = if equal.is_empty() {
+            partition.replicas.clone()
+        } else {
+            equal
+        };
+        return Err(RecoveryBlocker::BrokersMissing(missing));
+    };
+    let mut next = partition.clone();
+    if !is_replica(&leader) {
+        let mut ranked: Vec<_> = candidates.iter().collect();
+        ranked.retain(|found| found.log.end > 0 || is_replica(&found.broker));
+        ranked.sort_by_key(|found| Reverse((found.broker == leader, found.log.end)));
+        next.replicas = ranked.iter().map(|found| found.broker).collect();
+        let silent = partition.replicas.iter().copied();
+        let silent: Vec<_> = silent.filter(|id| !next.replicas.contains(id)).collect();
+        next.replicas.extend(silent);
+        next.replicas.truncate(partition.replication_factor());
+        next.directories = vec![DirectoryId::ZERO; next.replicas.len()];
+        next.adding_replicas.clear();
+        next.removing_replicas.clear();
+    }
+    next.leader = Some(leader);
+    // The other replicas join once their logs are prefixes of the leader's.
+    next.isr = vec![leader];
+    next.last_known_elr.clear();
+    Ok(next)
+}

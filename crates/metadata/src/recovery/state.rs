@@ -1,0 +1,141 @@
+//! What a broker stores on its own disks for a later recovery, because the metadata may be lost by then.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+
+use types::{DirectoryId, NodeId};
+
+use crate::MetadataImage;
+use crate::derive::Loss;
+
+/// The content of the file `recovery-state`, of which each log directory has a copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecoveryState {
+    /// The brokers that may have replicas. A broker stores an id here before it replicates to that broker, so these
+    /// sets name the brokers that were added after a backup. `None` if the broker has lost the file.
+    pub brokers: Option<BTreeSet<NodeId>>,
+    /// What this broker may have lost since all its replicas were last in the ISR or ELR.
+    pub loss: Option<Loss>,
+    /// The log directories at the last start, by which the next start detects a replaced disk.
+    pub directories: BTreeSet<DirectoryId>,
+}
+
+/// The state of a broker without the file: its disks are new, or an earlier version has written them.
+impl Default for RecoveryState {
+    fn default() -> Self {
+        Self {
+            brokers: None,
+            loss: Some(Loss::Everything),
+            directories: BTreeSet::new(),
+        }
+    }
+}
+
+impl RecoveryState {
+    /// The state at a start with these directories. `copies` are the files that were found in them, and `is_lossy` says
+    /// whether unflushed writes may be lost. Copies differ after a crash between two writes, and are merged.
+    #[must_use]
+    pub fn at_start(copies: &[Self], directories: BTreeSet<DirectoryId>, is_lossy: bool) -> Self {
+        let known = copies.iter().filter_map(|copy| copy.brokers.clone());
+        let has_lost_disk = |copy: &Self| !copy.directories.is_subset(&directories);
+        let loss = if copies.is_empty() || copies.iter().any(has_lost_disk) {
+            Some(Loss::Everything)
+        } else {
+            let stored = copies.iter().filter_map(|copy| copy.loss);
+            stored.chain(is_lossy.then_some(Loss::Unflushed)).max()
+        };
+        Self {
+            brokers: known.reduce(|all, more| &all | &more),
+            loss,
+            directories,
+        }
+    }
+
+    /// Adds the brokers of an image. Returns whether the state has changed; it must then be stored before the broker
+    /// acts on the image.
+    pub fn add_brokers(&mut self, image: &MetadataImage) -> bool {
+        // Restored metadata do not know all brokers, so they cannot replace a lost file.
+        if self.brokers.is_none() && image.is_restore_pending() {
+            return false;
+        }
+        let before = self.brokers.as_ref().map(BTreeSet::len);
+        let registered = image.brokers().filter(|broker| !broker.is_of_backup());
+        let brokers = self.brokers.get_or_insert_default();
+        brokers.extend(registered.map(|broker| broker.id));
+        before != Some(brokers.len())
+    }
+
+    /// Removes brokers that have left the cluster, and the loss once `local` has caught up. Returns whether the state
+    /// has changed. Looks at the broker's partitions while there is a loss.
+    pub fn remove_outdated(&mut self, image: &MetadataImage, local: NodeId) -> bool {
+        let before = self.clone();
+        if let Some(brokers) = &mut self.brokers {
+            brokers.retain(|id| {
+                image.broker(*id).is_some() || image.partitions_of(*id).next().is_some()
+            });
+        }
+        self.loss = self.loss.filter(|_| {
+            image.partitions_of(local).any(|(_, _, partition)| {
+                !partition.isr.contains(&local) && !partition.elr.contains(&local)
+            })
+        });
+        if *self != before && image.is_restore_pending() {
+            *self = before;
+            return false;
+        }
+        *self != before
+    }
+
+    /// Parses the file. `None` if it is damaged.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let value = |key: &str| {
+            let mut pairs = text.lines().filter_map(|line| line.split_once('='));
+            pairs.find_map(|(name, value)| (name == key).then_some(value))
+        };
+        let loss = match value("loss")? {
+            "none" => None,
+            "unflushed" => Some(Loss::Unflushed),
+            "everything" => Some(Loss::Everything),
+            _ => return None,
+        };
+        let brokers = match value("brokers")? {
+            "unknown" => None,
+            ids => Some(parse_list(ids, NodeId)?),
+        };
+        Some(Self {
+            brokers,
+            loss,
+            directories: parse_list(value("directories")?, DirectoryId)?,
+        })
+    }
+}
+
+impl fmt::Display for RecoveryState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let brokers = self.brokers.as_ref();
+        let brokers = brokers.map_or_else(|| "unknown".to_owned(), format_list);
+        let loss = match self.loss {
+            None => "none",
+            Some(Loss::Unflushed) => "unflushed",
+            Some(Loss::Everything) => "everything",
+        };
+        // `loss` comes last, so that a truncated file does not parse.
+        let directories = format_list(&self.directories);
+        writeln!(
+            f,
+            "brokers={brokers}\ndirectories={directories}\nloss={loss}"
+        )
+    }
+}
+
+fn parse_list<T: FromStr, Id: Ord>(text: &str, id: fn(T) -> Id) -> Option<BTreeSet<Id>> {
+    let items = text.split_terminator(',');
+    items.map(|item| item.parse().ok().map(id)).collect()
+}
+
+fn format_list<Id: ToString>(ids: &BTreeSet<Id>) -> String {
+    let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
+    ids.join(",")
+}

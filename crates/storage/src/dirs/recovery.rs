@@ -1,0 +1,159 @@
+//! What the directories hold for the recovery of a cluster: stray logs, the broker's recovery state, and notes about
+//! discarded records.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use types::{PartitionIndex, TopicId, TopicPartition};
+
+use super::LogDirs;
+use super::dir::Dir;
+use super::set_aside::parse_stray_name;
+use crate::log::read_topic_id;
+use crate::{DiscardedRecords, Error};
+
+const STATE_FILE: &str = "recovery-state";
+const STATE_BYTES_MAX: u64 = 1 << 20;
+
+/// A stray folder that is to be opened again.
+struct StrayFolder<'a> {
+    dir: &'a Dir,
+    path: PathBuf,
+    topic_id: TopicId,
+    /// Greater for a folder that was set aside later.
+    unique: String,
+}
+
+impl LogDirs {
+    fn online(&self) -> impl Iterator<Item = &Dir> {
+        self.dirs
+            .iter()
+            .map(AsRef::as_ref)
+            .filter(|dir| !dir.is_offline())
+    }
+
+    /// The readable copies of the file `recovery-state`.
+    #[must_use]
+    pub fn read_recovery_state(&self) -> Vec<String> {
+        let read = |dir: &Dir| {
+            let bytes = self
+                .deps
+                .disk
+                .read(&dir.path().join(STATE_FILE), STATE_BYTES_MAX);
+            String::from_utf8(bytes.ok()?).ok()
+        };
+        self.online().filter_map(read).collect()
+    }
+
+    /// Writes the file `recovery-state` to each online directory, durably. Returns whether all have it now. A copy that
+    /// cannot be replaced is removed, which also works on a full disk: an outdated one would be believed.
+    pub fn write_recovery_state(&self, text: &str) -> bool {
+        let disk = &self.deps.disk;
+        let write = |dir: &&Dir| {
+            let path = dir.path().join(STATE_FILE);
+            let Err(error) = disk.replace(&path, text.as_bytes(), true) else {
+                return true;
+            };
+            let error = dir.state().on_error(Error::io(&path, error));
+            tracing::warn!(%error, "cannot store the recovery state");
+            drop(disk.remove(&path).and_then(|()| disk.sync_dir(dir.path())));
+            false
+        };
+        self.online().filter(|dir| !write(dir)).count() == 0
+    }
+
+    /// The notes about discarded records in all online directories.
+    ///
+    /// # Errors
+    /// A directory cannot be listed.
+    pub fn discarded(&self) -> Result<Vec<DiscardedRecords>, Error> {
+        let mut notes = Vec::new();
+        for dir in self.online() {
+            let found = DiscardedRecords::list(&self.deps.disk, dir.path());
+            notes.extend(found.map_err(|error| Error::io(dir.path(), error))?);
+        }
+        Ok(notes)
+    }
+
+    /// Renames stray folders to the name that `wanted` returns for their topic id and partition, so that
+    /// [`LogDirs::load`] finds them. A log of another topic with that name is set aside; a log of the same topic is
+    /// newer than the stray, and stays. Their checkpoints are gone, so these logs are read in full.
+    ///
+    /// # Errors
+    /// The disk returned an error. Some strays may have been renamed.
+    pub fn bring_back_strays(
+        &self,
+        wanted: &dyn Fn(TopicId, PartitionIndex) -> Option<TopicPartition>,
+    ) -> Result<(), Error> {
+        let mut returning = Vec::new();
+        for (name, stray) in self.newest_strays(wanted)? {
+            if self.free_name(&name, stray.topic_id)? {
+                returning.push((name, stray));
+            }
+        }
+        for (name, stray) in returning {
+            // The log must not inherit the offsets of the one that had its name.
+            self.online()
+                .try_for_each(|dir| dir.forget_durably(&name))?;
+            let path = stray.dir.path().join(name.to_string());
+            let renamed = self.deps.disk.rename(&stray.path, &path);
+            renamed.map_err(|error| Error::io(&stray.path, error))?;
+            self.sync_names(stray.dir)?;
+            tracing::info!(partition = %name, "a log that was set aside is opened again");
+        }
+        Ok(())
+    }
+
+    fn newest_strays(
+        &self,
+        wanted: &dyn Fn(TopicId, PartitionIndex) -> Option<TopicPartition>,
+    ) -> Result<BTreeMap<TopicPartition, StrayFolder<'_>>, Error> {
+        let mut newest: BTreeMap<TopicPartition, StrayFolder<'_>> = BTreeMap::new();
+        for dir in self.online() {
+            let entries = self.deps.disk.list(dir.path());
+            for entry in entries.map_err(|error| Error::io(dir.path(), error))? {
+                let Some((index, unique)) = parse_stray_name(&entry.name).filter(|_| entry.is_dir)
+                else {
+                    continue;
+                };
+                let path = dir.path().join(&entry.name);
+                let Some(topic_id) = read_topic_id(&self.deps.disk, &path)? else {
+                    continue;
+                };
+                let is_newest =
+                    |name: &_| newest.get(name).is_none_or(|other| *other.unique < *unique);
+                if let Some(name) = wanted(topic_id, index).filter(is_newest) {
+                    let unique = unique.to_owned();
+                    newest.insert(
+                        name,
+                        StrayFolder {
+                            dir,
+                            path,
+                            topic_id,
+                            unique,
+                        },
+                    );
+                }
+            }
+        }
+        Ok(newest)
+    }
+
+    /// Sets the logs of other topics with that name aside. Returns whether no folder has the name now.
+    fn free_name(&self, name: &TopicPartition, topic_id: TopicId) -> Result<bool, Error> {
+        let mut is_free = true;
+        for dir in self.online() {
+            if !self.has_folder(dir, name)? {
+                continue;
+            }
+            let found = read_topic_id(&self.deps.disk, &dir.path().join(name.to_string()))?;
+            if found.is_some_and(|found| found != topic_id) {
+                let path = self.rename_stray(dir, name)?;
+                tracing::warn!(path = %path.display(), "the log of another topic with this name was set aside");
+            } else {
+                is_free = false;
+            }
+        }
+        Ok(is_free)
+    }
+}
