@@ -74,6 +74,9 @@ pub(crate) enum Found {
 /// The runs of a partition, ascending in both logs. The newest are all there; the older, the fewer are kept.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Anchors {
+    /// The records that stored offset syncs name, all before the runs. They may describe a topic that no longer exists,
+    /// so lookups ignore them until the logs have confirmed one.
+    syncs: Vec<Anchor>,
     runs: Vec<Run>,
 }
 
@@ -86,16 +89,39 @@ impl Anchors {
             end.upstream > run.from || end.downstream > run.start.downstream
         };
         while self.runs.pop_if(is_contradicted).is_some() {}
+        self.drop_syncs_from(Anchor::new(run.from, run.start.downstream));
         match self.runs.last_mut() {
             Some(last) if last.end() == run.start => last.count += run.count,
             _ => self.runs.push(run),
         }
-        if self.runs.len() > RUNS_MAX {
-            let mut index = 0;
-            self.runs.retain(|_run| {
-                index += 1;
-                index > RUNS_MAX / 2 || index % 2 == 1
-            });
+        thin(&mut self.runs);
+    }
+
+    /// Adds the newest stored offset sync, and drops those that it contradicts.
+    pub(crate) fn push_sync(&mut self, record: Anchor) {
+        self.drop_syncs_from(record);
+        self.syncs.push(record);
+        thin(&mut self.syncs);
+    }
+
+    fn drop_syncs_from(&mut self, place: Anchor) {
+        let is_contradicted = |sync: &mut Anchor| {
+            sync.upstream >= place.upstream || sync.downstream >= place.downstream
+        };
+        while self.syncs.pop_if(is_contradicted).is_some() {}
+    }
+
+    /// The stored offset syncs, oldest first.
+    pub(crate) fn syncs(&self) -> &[Anchor] {
+        &self.syncs
+    }
+
+    /// The runs, preceded by those of [`Anchors::syncs`] that the logs have confirmed.
+    pub(crate) fn with_records(&self, confirmed: impl Iterator<Item = Anchor>) -> Self {
+        let confirmed = confirmed.map(Run::of_record);
+        Self {
+            syncs: Vec::new(),
+            runs: confirmed.chain(self.runs.iter().copied()).collect(),
         }
     }
 
@@ -129,15 +155,27 @@ impl Anchors {
         })
     }
 
-    /// Whether all runs lie within a target that ends here. Offset syncs in the source outlive a target that was set up anew.
+    /// Whether all runs lie within a target that ends here. They do not after the target has lost records.
     pub(crate) fn end_by(&self, target_end: Offset) -> bool {
-        self.last()
-            .is_none_or(|run| run.end().downstream <= target_end)
+        let last = self.runs.last();
+        last.is_none_or(|run| run.end().downstream <= target_end)
     }
 
-    /// The newest run.
-    pub(crate) fn last(&self) -> Option<Run> {
-        self.runs.last().copied()
+    /// The place after the newest record of the runs or of the offset syncs, confirmed or not.
+    pub(crate) fn newest(&self) -> Option<Anchor> {
+        let synced = self.syncs.last().copied().map(Run::of_record);
+        self.runs.last().copied().or(synced).map(|run| run.end())
+    }
+}
+
+/// Drops every other entry of the older half once there are too many.
+fn thin<T>(entries: &mut Vec<T>) {
+    if entries.len() > RUNS_MAX {
+        let mut index = 0;
+        entries.retain(|_entry| {
+            index += 1;
+            index > RUNS_MAX / 2 || index % 2 == 1
+        });
     }
 }
 

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use types::{Offset, TimestampMs, TopicPartition};
 
-use crate::anchors::{Anchor, Anchors};
-use crate::formats::Checkpoint;
+use crate::anchors::{Anchor, Anchors, Run};
+use crate::formats::{Checkpoint, Position};
 use crate::groups::{self, Existing};
+use crate::logs::PartitionLogs;
+use crate::pair::is_same_topic;
 use crate::settings::{Choice, Flow};
 use crate::{Error, Pair, Result, Side, journal, topics, translate};
 
@@ -142,10 +144,11 @@ async fn translate_all(order: &Order<'_>, choice: &Choice, target: &Side) -> Res
     Ok(translated)
 }
 
-/// A flow with the topics that it has copied, and its offset syncs.
+/// A flow with the topics that it has copied, its positions and its offset syncs.
 struct Way {
     pair: Pair,
     listed: Vec<topics::Listed>,
+    positions: BTreeMap<TopicPartition, Position>,
     anchors: HashMap<TopicPartition, Anchors>,
 }
 
@@ -154,25 +157,69 @@ impl Way {
         let Some(pair) = pair else { return Ok(None) };
         let mut listed = topics::list(&pair).await?;
         listed.retain(|topic| topic.target.is_some());
-        let mut anchors = journal::anchors(&pair).await?;
-        // Without a position they may be about a former target.
+        // The syncs first: a position drops those that are newer than itself.
+        let anchors = journal::anchors(&pair).await?;
         let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
-        anchors.retain(|partition, _| positions.contains_key(partition));
         Ok(Some(Self {
             pair,
             listed,
+            positions,
             anchors,
         }))
     }
 
-    fn copies(&self, topic: &str) -> bool {
-        self.listed
-            .binary_search_by(|it| (*it.source.name).cmp(topic))
-            .is_ok()
+    fn topic(&self, name: &str) -> Option<&topics::Listed> {
+        let found = self
+            .listed
+            .binary_search_by(|topic| (*topic.source.name).cmp(name));
+        self.listed.get(found.ok()?)
     }
 
-    fn anchors(&self, partition: &TopicPartition) -> Anchors {
-        self.anchors.get(partition).cloned().unwrap_or_default()
+    fn copies(&self, topic: &str) -> bool {
+        self.topic(topic).is_some()
+    }
+
+    /// The offset syncs of a partition, and its position if that still holds.
+    async fn anchors(&self, logs: &PartitionLogs<'_>) -> Result<Anchors> {
+        let mut anchors = self
+            .anchors
+            .get(logs.partition)
+            .cloned()
+            .unwrap_or_default();
+        let topic = self.topic(&logs.partition.topic);
+        let Some((position, topic)) = self.positions.get(logs.partition).zip(topic) else {
+            return Ok(anchors);
+        };
+        let is_same_source = is_same_topic(&topic.source, position.source_id.as_ref());
+        let copy = topic.target.as_ref();
+        let is_same_target = copy.and_then(|copy| is_same_topic(copy, position.target_id.as_ref()));
+        // MirrorMaker 2 stores only the source's offset, so its last offset sync stands in for the position.
+        let place = position.anchor().or(anchors.newest());
+        let Some(place) = place.filter(|place| {
+            ![is_same_source, is_same_target].contains(&Some(false))
+                && place.downstream <= logs.there.end
+        }) else {
+            return Ok(anchors);
+        };
+        let holds = match logs.last_original_before(place.upstream).await? {
+            // No record of the source lies before it, so none can be skipped.
+            None => true,
+            Some(last) if place.downstream > logs.there.start => {
+                let expected = place.downstream - 1..place.downstream;
+                logs.has_copy(&last, expected).await?
+            }
+            // The copy of that record is deleted. The ID and the epoch show that the source has not replaced it.
+            Some(last) => {
+                is_same_source.is_some() && position.leader_epoch == Some(last.leader_epoch)
+            }
+        };
+        if holds {
+            anchors.push(Run {
+                count: 0,
+                ..Run::of_record(place)
+            });
+        }
+        Ok(anchors)
     }
 
     /// From an original to its copy.
@@ -181,9 +228,10 @@ impl Way {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(TopicPartition, Offset)> {
-        let anchors = self.anchors(partition);
-        let translated = translate::downstream(&self.pair, (partition, offset), &anchors, None);
-        Ok((self.pair.remote(partition), translated.await?))
+        let logs = PartitionLogs::open(&self.pair, partition).await?;
+        let anchors = self.anchors(&logs).await?;
+        let translated = translate::downstream_in(&logs, offset, &anchors, None).await?;
+        Ok((self.pair.remote(partition), translated))
     }
 
     /// From a copy to its original, if it is a copy.
@@ -201,8 +249,9 @@ impl Way {
             return Ok(None);
         };
         let partition = TopicPartition::new(topic, copy.partition);
-        let anchors = self.anchors(&partition);
-        let translated = translate::upstream(&self.pair, (&partition, offset), &anchors).await?;
+        let logs = PartitionLogs::open(&self.pair, &partition).await?;
+        let anchors = self.anchors(&logs).await?;
+        let translated = translate::upstream(&logs, offset, &anchors).await?;
         Ok(Some((partition, translated)))
     }
 }

@@ -9,7 +9,7 @@ use client::producer::Record;
 use client::{IsolationLevel, Producer, ProducerConfig};
 use types::{TimestampMs, TopicPartition};
 
-use crate::anchors::{Anchors, Run};
+use crate::anchors::Anchors;
 use crate::board::Board;
 use crate::formats::{Checkpoint, Entry, OffsetSync, Position};
 use crate::pair::partitions_of;
@@ -106,7 +106,7 @@ pub(crate) async fn anchors(pair: &Pair) -> Result<HashMap<TopicPartition, Ancho
         let (key, value) = parts(&item);
         if let Some(sync) = OffsetSync::decode(key, value) {
             let known = anchors.entry(sync.partition).or_default();
-            known.push(Run::of_record(sync.record));
+            known.push_sync(sync.record);
         }
     };
     let (side, name) = pair.offset_syncs();

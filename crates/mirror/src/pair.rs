@@ -169,6 +169,17 @@ impl Pair {
     }
 }
 
+/// Whether a topic is the one whose ID was stored. `None` if either ID is unknown: brokers before 2.8 report none, and
+/// MirrorMaker 2 stores none.
+pub(crate) fn is_same_topic(topic: &Topic, stored_id: Option<&String>) -> Option<bool> {
+    Some(topic_id(topic)? == *stored_id?)
+}
+
+/// The ID of a topic as positions store it.
+pub(crate) fn topic_id(topic: &Topic) -> Option<String> {
+    (!topic.id.is_zero()).then(|| topic.id.to_string())
+}
+
 /// All partitions of a topic.
 pub(crate) fn partitions_of(topic: &Topic) -> impl Iterator<Item = TopicPartition> + use<'_> {
     let partitions = topic.partitions.iter();

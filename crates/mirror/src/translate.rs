@@ -7,8 +7,8 @@ use types::{Offset, TopicPartition};
 
 use crate::anchors::{Anchor, Anchors, Found};
 use crate::compare::{Rest, compare};
+use crate::logs::PartitionLogs;
 use crate::records::{Batches, Records};
-use crate::stretch::Stretch;
 use crate::{Pair, Result};
 
 /// The offset in the target of a reader that is at `upstream` in the source. `earlier` is a former result for the same
@@ -19,13 +19,19 @@ pub(crate) async fn downstream(
     anchors: &Anchors,
     earlier: Option<Anchor>,
 ) -> Result<Offset> {
-    let there = pair.copy_bounds(partition).await?;
-    let none = Anchors::default();
-    let anchors = if anchors.end_by(there.end) {
-        anchors
-    } else {
-        &none
-    };
+    let logs = PartitionLogs::open(pair, partition).await?;
+    downstream_in(&logs, upstream, anchors, earlier).await
+}
+
+/// As [`downstream`], within bounds that are known already.
+pub(crate) async fn downstream_in(
+    logs: &PartitionLogs<'_>,
+    upstream: Offset,
+    anchors: &Anchors,
+    earlier: Option<Anchor>,
+) -> Result<Offset> {
+    let (here, there) = (&logs.here, &logs.there);
+    let anchors = usable(logs, anchors, |sync| sync.upstream < upstream).await?;
     let nearest = match anchors.find(upstream) {
         Found::Exact(downstream) => return Ok(downstream),
         Found::After(anchor) => Some(anchor),
@@ -36,44 +42,55 @@ pub(crate) async fn downstream(
         .into_iter()
         .chain(earlier)
         .max_by_key(|it| it.downstream);
-    let here = pair.source_bounds(partition).await?;
     let from = anchor.unwrap_or(Anchor::ORIGIN);
     let next = anchors.first_after(Anchor::new(upstream, from.downstream));
-    let end = next.map_or(there.end, |it| it.downstream.min(there.end));
-    let originals = from.upstream.max(here.start)..upstream.min(here.end);
-    let originals = Stretch::of_source(pair, partition, originals);
+    let end = next.map_or(there.end, |next| next.downstream.min(there.end));
+    // From an anchor the records are counted, so copies that have been deleted need not be found.
+    let first = match anchor {
+        Some(anchor) => anchor.upstream,
+        None => logs.comparison_start(from).await?,
+    };
     let start = from.downstream.max(there.start);
-    let copies = Stretch::of_copy(pair, partition, start..end);
-    let found = walk(anchor, originals.records(), (start, copies.records())).await?;
+    let (originals, copies) = (logs.originals(first..upstream), logs.copies(start..end));
+    let found = walk(anchor, originals, (start, copies)).await?;
     let found = found.min(end).max(there.start);
     // The source has deleted the records that lead from the anchor to the offset, as Kafka Streams does with what it has read.
-    match next.filter(|it| {
-        from.upstream < here.start && it.upstream <= here.end && it.downstream <= there.end
-    }) {
-        Some(next) => Ok(
-            counted_back(pair, partition, upstream.max(here.start), next, found)
-                .await?
-                .unwrap_or(found),
-        ),
+    match next.filter(|next| from.upstream < here.start && next.upstream <= here.end) {
+        Some(next) => {
+            let counted = counted_back(logs, upstream, next, found).await?;
+            Ok(counted.unwrap_or(found))
+        }
         None => Ok(found),
+    }
+}
+
+/// The anchors near a place that hold for the logs as they are now.
+async fn usable(
+    logs: &PartitionLogs<'_>,
+    anchors: &Anchors,
+    is_before: impl Fn(&Anchor) -> bool,
+) -> Result<Anchors> {
+    if anchors.end_by(logs.there.end) {
+        logs.confirm_syncs(anchors, is_before).await
+    } else {
+        Ok(Anchors::default())
     }
 }
 
 /// The offset from which the target has just the source's records from `upstream` to `next`, if there is one from
 /// `earliest` on.
 async fn counted_back(
-    pair: &Pair,
-    partition: &TopicPartition,
+    logs: &PartitionLogs<'_>,
     upstream: Offset,
     next: Anchor,
     earliest: Offset,
 ) -> Result<Option<Offset>> {
-    let originals = || Stretch::of_source(pair, partition, upstream..next.upstream).records();
+    let originals = || logs.originals(upstream..next.upstream);
     let start = next.downstream - originals().count().await?.cast_signed();
     if start < earliest {
         return Ok(None);
     }
-    let mut copies = Stretch::of_copy(pair, partition, start..next.downstream).records();
+    let mut copies = logs.copies(start..next.downstream);
     let compared = compare(&mut originals(), &mut copies, Rest::Ignored).await?;
     Ok(compared.missing.is_none().then_some(start))
 }
@@ -104,21 +121,22 @@ pub(crate) async fn walk(
 
 /// The offset in the source of a reader that is at `downstream` in the copy of a partition.
 pub(crate) async fn upstream(
-    pair: &Pair,
-    (partition, downstream): (&TopicPartition, Offset),
+    logs: &PartitionLogs<'_>,
+    downstream: Offset,
     anchors: &Anchors,
 ) -> Result<Offset> {
-    let there = pair.copy_bounds(partition).await?;
-    let from = anchors
-        .before_downstream(downstream)
-        .filter(|_| anchors.end_by(there.end));
+    let anchors = usable(logs, anchors, |sync| sync.downstream < downstream).await?;
+    let from = anchors.before_downstream(downstream);
     let from = from.unwrap_or(Anchor::ORIGIN);
-    let here = pair.source_bounds(partition).await?;
-    let originals = from.upstream.max(here.start)..here.end;
-    let mut originals = Stretch::of_source(pair, partition, originals).records();
-    let copies = from.downstream.max(there.start)..downstream.min(there.end);
-    let mut copies = Stretch::of_copy(pair, partition, copies).records();
+    // A reader before the start of the copy has not read all of the deleted records.
+    let first = if downstream < logs.there.start {
+        from.upstream
+    } else {
+        logs.comparison_start(from).await?
+    };
+    let mut originals = logs.originals(first..logs.here.end);
+    let mut copies = logs.copies(from.downstream..downstream);
     let compared = compare(&mut originals, &mut copies, Rest::Ignored).await?;
-    let reached = compared.reached.unwrap_or(from);
-    Ok(reached.upstream.min(here.end).max(here.start))
+    let reached = compared.reached.map_or(first, |place| place.upstream);
+    Ok(reached.min(logs.here.end).max(logs.here.start))
 }

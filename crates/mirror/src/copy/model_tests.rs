@@ -209,7 +209,8 @@ impl World {
             target_end: Target::end(committed),
             is_compacted: self.is_compacted && self.mistake != Some(Mistake::LooseComparison),
         };
-        let originals = within(&self.source_batches(), &(anchor.upstream..Offset::MAX));
+        let upstream = anchor.upstream..Offset::MAX;
+        let originals = Records::new(within(&self.source_batches(), &upstream), upstream);
         let copies = within(committed, &(anchor.downstream - 1..Offset::MAX));
         let family = Family::of("A");
         let mut resumed = resume(family, known, originals, copies)

@@ -64,7 +64,7 @@ pub(super) struct Resumed {
 pub(super) async fn resume(
     family: Family,
     known: Known,
-    source: impl Batches,
+    mut source: Records<impl Batches>,
     target: impl Batches,
 ) -> Result<Resumed> {
     let Known { anchor, .. } = known;
@@ -74,7 +74,6 @@ pub(super) async fn resume(
         writer: None,
     };
     let mut target = Records::new(watched, anchor.downstream..known.target_end);
-    let mut source = Records::new(source, anchor.upstream..Offset::MAX);
     let compared = compare(&mut source, &mut target, Rest::Read).await?;
     // With a key's values a, b, a of which the source has kept only the last, the first copy would pass for it, and b
     // would stay the newest. So compacted logs have to agree in every record, or all since the anchor is copied again.

@@ -13,6 +13,8 @@ use super::resume::{Family, Known, resume};
 use crate::anchors::{Anchor, Anchors};
 use crate::board::{Board, Track};
 use crate::formats::Position;
+use crate::logs::PartitionLogs;
+use crate::pair::{is_same_topic, topic_id};
 use crate::stretch::Stretch;
 use crate::topics::Route;
 use crate::{Error, Pair, Result, Side};
@@ -45,16 +47,6 @@ impl End {
             true => Ok(found),
             false => Err(lacks("has no leader")),
         }
-    }
-
-    /// Whether the topic is another than the one with this id.
-    fn replaces(&self, id: Option<&String>) -> bool {
-        id.is_some_and(|id| Some(id) != self.id().as_ref() && self.id().is_some())
-    }
-
-    /// Brokers before 2.8 tell none.
-    fn id(&self) -> Option<String> {
-        (!self.topic.id.is_zero()).then(|| self.topic.id.to_string())
     }
 }
 
@@ -94,15 +86,23 @@ impl Start {
             .bounds(&remote, IsolationLevel::ReadUncommitted)
             .await?;
         let here = pair.source_bounds(partition).await?;
-        let (known, leader_epoch) = self.known((&source, &target), &here, there.end).await?;
-        let upstream = known.anchor.upstream.max(here.start)..here.end;
+        let logs = PartitionLogs {
+            pair,
+            partition,
+            here: here.clone(),
+            there: there.clone(),
+        };
+        let (known, leader_epoch) = self.known((&source, &target), &logs).await?;
+        let originals = logs.originals(logs.comparison_start(known.anchor).await?..here.end);
         let downstream = (known.anchor.downstream - 1).max(there.start)..there.end;
-        let originals = Stretch::of_source(pair, partition, upstream);
         let copies = Stretch::of_copy(pair, partition, downstream);
         let family = Family::of(&pair.source.alias);
         let mut resumed = resume(family, known, originals, copies).await?;
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
+        }
+        if resumed.anchor == Anchor::ORIGIN && !here.is_empty() && !there.is_empty() {
+            self.warn("its copy is not empty, but does not continue the source; all records are appended to it");
         }
         let has_skipped = resumed.anchor.upstream < here.start;
         if has_skipped && resumed.anchor.upstream > 0 {
@@ -125,8 +125,8 @@ impl Start {
             false => leader_epoch,
         };
         let mut position = Position {
-            source_id: source.id(),
-            target_id: target.id(),
+            source_id: topic_id(&source.topic),
+            target_id: topic_id(&target.topic),
             ..Position::default()
         };
         position.move_to(resumed.anchor, leader_epoch);
@@ -145,75 +145,97 @@ impl Start {
         })
     }
 
-    /// What the stored position says about these two logs, and the source's leader epoch there.
+    /// What the stored position says about these two logs, and the source's leader epoch there. Each case follows from the
+    /// stored state and the logs alone, so a start after a kill compares from the same place.
     async fn known(
         &self,
         (source, target): (&End, &End),
-        source_bounds: &Range<Offset>,
-        target_end: Offset,
+        logs: &PartitionLogs<'_>,
     ) -> Result<(Known, i32)> {
-        let track = self.board.track(&self.partition, |track| track.clone());
+        let Track {
+            position, anchors, ..
+        } = self.board.track(&self.partition, |track| track.clone());
+        let position = position.unwrap_or_else(|| Position {
+            offset: -1,
+            ..Position::default()
+        });
+        let target_end = logs.there.end;
         let from = |anchor: Anchor| Known {
             anchor,
             copied_end: anchor.upstream,
             target_end,
             is_compacted: self.route.is_compacted,
         };
-        // Each case follows from the stored position alone, so a start after a kill compares from the same place.
-        let begin_again = |anchor| {
+        let begin_again = |why: &str, anchor| {
+            self.warn(why);
             let forget = |track: &mut Track| track.anchors = Anchors::default();
             self.board.track(&self.partition, forget);
             Ok((from(anchor), -1))
         };
-        let Some(position) = track.position else {
-            return begin_again(Anchor::ORIGIN);
+        let is_same_source = is_same_topic(&source.topic, position.source_id.as_ref());
+        let is_same_target = is_same_topic(&target.topic, position.target_id.as_ref());
+        if is_same_target == Some(false) {
+            return begin_again(
+                "its copy was recreated, and is filled again",
+                Anchor::ORIGIN,
+            );
+        }
+        if is_same_source == Some(false) {
+            let downstream = position.anchor().map_or(0, |anchor| anchor.downstream);
+            return begin_again(
+                "it was recreated; its records follow the old ones",
+                Anchor::new(0, downstream.min(target_end)),
+            );
+        }
+        let mut leader_epoch = position.leader_epoch.unwrap_or(-1);
+        let mut known = match position.anchor() {
+            Some(anchor) if anchor.downstream <= target_end => from(anchor),
+            Some(_) => {
+                self.warn(&format!(
+                    "its copy has lost the offsets from {target_end} on; they are copied again"
+                ));
+                leader_epoch = -1;
+                from(last_confirmed(logs, &anchors).await?)
+            }
+            // MirrorMaker 2 stores only the source's offset, or there is no position. The last offset sync is near the end.
+            None => {
+                let anchor = last_confirmed(logs, &anchors).await?;
+                Known {
+                    copied_end: position.copied_end().max(anchor.upstream),
+                    ..from(anchor)
+                }
+            }
         };
-        if target.replaces(position.target_id.as_ref()) {
-            self.warn("its copy was created again, and is filled anew");
-            return begin_again(Anchor::ORIGIN);
-        }
-        // MirrorMaker 2 stores only the source's offset. Its last offset sync is near that.
-        let copied_end = position.copied_end();
-        let synced = track.anchors.last().map(|run| run.end());
-        let usable = synced.filter(|it| it.downstream <= target_end && copied_end > 0);
-        let anchor = position.anchor().or(usable).unwrap_or(Anchor::ORIGIN);
-        let behind_copies = Anchor::new(0, anchor.downstream.min(target_end));
-        if source.replaces(position.source_id.as_ref()) {
-            self.warn("it was created again; its records follow the old ones");
-            return begin_again(behind_copies);
-        }
-        if anchor.downstream > target_end {
-            self.warn(&format!(
-                "its copy has lost the offsets from {target_end} on; they are copied again"
-            ));
-            let earlier = track.anchors.before_downstream(target_end);
-            return Ok((from(earlier.unwrap_or(Anchor::ORIGIN)), -1));
-        }
         // The epoch is that of the last record. The markers after it may be of a later one, and are read again.
-        let leader_epoch = position.leader_epoch.unwrap_or(-1);
         if let Some(end) = self.epoch_end(source, leader_epoch).await?
-            && end < copied_end
+            && end < known.copied_end
         {
-            if synced.is_some_and(|it| end < it.upstream && it.downstream <= anchor.downstream) {
+            let downstream = known.anchor.downstream;
+            let newest = anchors.newest();
+            if newest.is_some_and(|place| end < place.upstream && place.downstream <= downstream) {
                 self.warn(&format!(
                     "the source has lost its records from offset {end} on; their copies stay"
                 ));
             }
-            return Ok((from(Anchor::new(end, anchor.downstream)), leader_epoch));
+            known = from(Anchor::new(end, downstream));
         }
-        if self.doubts.is_out_of_range && self.ends_before(copied_end, source_bounds).await? {
-            self.warn(&format!(
-                "the source ends before offset {copied_end}, and is copied from its start"
-            ));
-            return begin_again(behind_copies);
+        // Only the two IDs and the epoch together prove that the logs are still those of the position.
+        let is_proven = is_same_source.and(is_same_target).is_some() && leader_epoch >= 0;
+        let copied_end = known.copied_end;
+        if !is_proven && lacks_last_record(logs, &known).await? {
+            let why = format!(
+                "its copy lacks the last record before offset {copied_end}, so one of the topics was \
+                 recreated or truncated; the logs are compared from their start"
+            );
+            return begin_again(&why, Anchor::ORIGIN);
         }
-        Ok((
-            Known {
-                copied_end,
-                ..from(anchor)
-            },
-            leader_epoch,
-        ))
+        if self.doubts.is_out_of_range && self.ends_before(copied_end, &logs.here).await? {
+            let why = format!(
+                "the source ends before offset {copied_end}; the logs are compared from their start"
+            );
+            return begin_again(&why, Anchor::ORIGIN);
+        }
+        Ok((known, leader_epoch))
     }
 
     /// Where the records of this leader epoch end, if there has been an election since.
@@ -247,4 +269,27 @@ impl Start {
     fn warn(&self, what: &str) {
         self.board.warn(format!("{}: {what}", self.partition));
     }
+}
+
+/// The last place within the copy that this process has seen itself, or that the logs confirm.
+async fn last_confirmed(logs: &PartitionLogs<'_>, anchors: &Anchors) -> Result<Anchor> {
+    let anchors = logs.confirm_syncs(anchors, |_sync| true).await?;
+    let last = anchors.before_downstream(logs.there.end);
+    Ok(last.unwrap_or(Anchor::ORIGIN))
+}
+
+/// Whether the logs disprove that the source is copied up to `known.copied_end`. A copy that retention has emptied
+/// disproves nothing.
+async fn lacks_last_record(logs: &PartitionLogs<'_>, known: &Known) -> Result<bool> {
+    let there = &logs.there;
+    if there.is_empty() && there.start > 0 {
+        return Ok(false);
+    }
+    let Some(last) = logs.last_original_before(known.copied_end).await? else {
+        return Ok(false);
+    };
+    // The copy is just before the anchor, unless the source was truncated or compacted since.
+    let expected = known.anchor.downstream - 1;
+    Ok(!logs.has_copy(&last, expected..there.end).await?
+        && !logs.has_copy(&last, there.start..expected).await?)
 }

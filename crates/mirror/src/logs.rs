@@ -1,0 +1,191 @@
+//! A partition and its copy, and what their records prove about stored offsets.
+//!
+//! Positions and offset syncs outlive the logs that they describe: a topic can be recreated or truncated while no mirror
+//! runs, and brokers before 2.8 report no topic ID that would reveal it. The records themselves are the evidence.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::ops::Range;
+
+use protocol::records::NO_TIMESTAMP;
+use types::{Offset, TimestampMs, TopicPartition};
+
+use crate::anchors::{Anchor, Anchors};
+use crate::records::{Item, Records};
+use crate::stretch::Stretch;
+use crate::{Pair, Result};
+
+/// The number of records at the start of a trimmed copy that are looked for in the source. One is not enough, because
+/// the copy may begin with aborted records that MirrorMaker 2 copied, or with those of another producer.
+const HEAD_RECORDS_MAX: usize = 65_536;
+/// The number of offset syncs that one lookup tests on each side of an offset.
+const SYNC_CHECKS_MAX: usize = 16;
+
+/// A partition of the source and its copy, with their bounds at one moment.
+pub(crate) struct PartitionLogs<'a> {
+    pub(crate) pair: &'a Pair,
+    pub(crate) partition: &'a TopicPartition,
+    /// The offsets of the source.
+    pub(crate) here: Range<Offset>,
+    /// The offsets of the copy.
+    pub(crate) there: Range<Offset>,
+}
+
+impl<'a> PartitionLogs<'a> {
+    /// Reads the bounds of the copy first, so that all of its records lie within the bounds of the source.
+    pub(crate) async fn open(pair: &'a Pair, partition: &'a TopicPartition) -> Result<Self> {
+        let there = pair.copy_bounds(partition).await?;
+        Ok(Self {
+            pair,
+            partition,
+            here: pair.source_bounds(partition).await?,
+            there,
+        })
+    }
+
+    /// The records of the source at these offsets, as far as they are within its bounds.
+    pub(crate) fn originals(&self, offsets: Range<Offset>) -> Records<Stretch> {
+        Stretch::of_source(self.pair, self.partition, overlap(offsets, &self.here)).records()
+    }
+
+    /// The records of the copy at these offsets, as far as they are within its bounds.
+    pub(crate) fn copies(&self, offsets: Range<Offset>) -> Records<Stretch> {
+        Stretch::of_copy(self.pair, self.partition, overlap(offsets, &self.there)).records()
+    }
+
+    /// The offset of the source at which a comparison from `from` has to begin. That is later than `from` if the copies of
+    /// the first records have been deleted: a comparison that waits for them would find nothing at all.
+    pub(crate) async fn comparison_start(&self, from: Anchor) -> Result<Offset> {
+        let start = from.upstream.max(self.here.start);
+        if self.there.start <= from.downstream || self.there.is_empty() {
+            return Ok(start);
+        }
+        let mut originals = self.originals(start..self.here.end);
+        match originals.next().await? {
+            Some(first) if !self.has_copy(&first, self.there.clone()).await? => {}
+            _ => return Ok(start),
+        }
+        let (mut copies, mut head) = (self.copies(self.there.clone()), Fingerprints::default());
+        while head.0.len() < HEAD_RECORDS_MAX
+            && let Some(copy) = copies.next().await?
+        {
+            head.insert(&copy);
+        }
+        while let Some(original) = originals.next().await? {
+            if head.has_copy(&original) {
+                return Ok(original.offset);
+            }
+        }
+        Ok(start)
+    }
+
+    /// The last record of the source before an offset. Markers and aborted records may lie in between.
+    pub(crate) async fn last_original_before(&self, offset: Offset) -> Result<Option<Item>> {
+        let (mut end, mut width) = (offset.min(self.here.end), 2_i64);
+        while end > self.here.start {
+            let start = end.saturating_sub(width);
+            let (mut originals, mut last) = (self.originals(start..end), None);
+            while let Some(original) = originals.next().await? {
+                last = Some(original);
+            }
+            if last.is_some() {
+                return Ok(last);
+            }
+            (end, width) = (start, width.saturating_mul(8));
+        }
+        Ok(None)
+    }
+
+    /// Whether the copy has this record of the source at one of these offsets.
+    pub(crate) async fn has_copy(&self, original: &Item, offsets: Range<Offset>) -> Result<bool> {
+        let mut copies = self.copies(offsets);
+        while let Some(copy) = copies.next().await? {
+            if copy.is_copy_of(original) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The runs of `anchors`, and on each side of a place the nearest offset sync whose record both logs still have.
+    /// `is_before` tells on which side a sync lies.
+    pub(crate) async fn confirm_syncs(
+        &self,
+        anchors: &Anchors,
+        is_before: impl Fn(&Anchor) -> bool,
+    ) -> Result<Anchors> {
+        let (before, after) = anchors
+            .syncs()
+            .split_at(anchors.syncs().partition_point(is_before));
+        let before: Vec<Anchor> = before.iter().rev().copied().collect();
+        let confirmed = [
+            self.first_confirmed(&before).await?,
+            self.first_confirmed(after).await?,
+        ];
+        Ok(anchors.with_records(confirmed.into_iter().flatten()))
+    }
+
+    async fn first_confirmed(&self, syncs: &[Anchor]) -> Result<Option<Anchor>> {
+        let mut readable = syncs.to_vec();
+        readable.retain(|sync| {
+            self.here.contains(&sync.upstream) && self.there.contains(&sync.downstream)
+        });
+        readable.truncate(SYNC_CHECKS_MAX);
+        for sync in readable {
+            if self.confirms(sync).await? {
+                return Ok(Some(sync));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether both logs have the same record at these offsets.
+    async fn confirms(&self, sync: Anchor) -> Result<bool> {
+        let mut originals = self.originals(sync.upstream..sync.upstream + 1);
+        match originals.next().await? {
+            Some(original) => {
+                let place = sync.downstream..sync.downstream + 1;
+                self.has_copy(&original, place).await
+            }
+            None => Ok(false),
+        }
+    }
+}
+
+fn overlap(offsets: Range<Offset>, bounds: &Range<Offset>) -> Range<Offset> {
+    offsets.start.max(bounds.start)..offsets.end.min(bounds.end)
+}
+
+/// Digests and timestamps of records of the copy. It matches by the rules of [`Item::is_copy_of`].
+#[derive(Default)]
+struct Fingerprints(BTreeSet<(u64, TimestampMs)>);
+
+impl Fingerprints {
+    fn insert(&mut self, copy: &Item) {
+        let timestamp_ms = if copy.is_stamped {
+            NO_TIMESTAMP
+        } else {
+            copy.timestamp_ms
+        };
+        self.0.insert((digest(copy), timestamp_ms));
+    }
+
+    fn has_copy(&self, original: &Item) -> bool {
+        let digest = digest(original);
+        if original.timestamp_ms == NO_TIMESTAMP {
+            let any_time = (digest, TimestampMs::MIN)..=(digest, TimestampMs::MAX);
+            return self.0.range(any_time).next().is_some();
+        }
+        self.0.contains(&(digest, original.timestamp_ms))
+            || self.0.contains(&(digest, NO_TIMESTAMP))
+    }
+}
+
+fn digest(item: &Item) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (&item.record.key, &item.record.value).hash(&mut hasher);
+    for header in &item.record.headers {
+        (&*header.key, &header.value).hash(&mut hasher);
+    }
+    hasher.finish()
+}
