@@ -55,7 +55,9 @@ pub(crate) async fn downstream_in(
     let found = walk(anchor, originals, (start, copies)).await?;
     let found = found.min(end).max(there.start);
     // The source has deleted the records that lead from the anchor to the offset, as Kafka Streams does with what it has read.
-    match next.filter(|next| from.upstream < here.start && next.upstream <= here.end) {
+    // A reader before the source's start has not read all of them, and still finds them in the copy.
+    let is_purged = from.upstream < here.start && here.start <= upstream;
+    match next.filter(|next| is_purged && next.upstream <= here.end) {
         Some(next) => {
             let counted = counted_back(logs, upstream, next, found).await?;
             Ok(counted.unwrap_or(found))
