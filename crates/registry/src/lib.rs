@@ -11,6 +11,7 @@
 mod api;
 mod call;
 mod content;
+mod merge;
 mod record;
 mod settings;
 mod state;
@@ -18,6 +19,7 @@ mod subject;
 
 pub use api::{Decision, decide};
 pub use call::{BODY_BYTES_MAX, Bundle, Call, Reply};
+pub use merge::RegistryMerge;
 pub use record::Record;
 pub use state::State;
 

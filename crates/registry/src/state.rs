@@ -318,7 +318,7 @@ impl Version {
         Key::Schema { subject, version }.with(value)
     }
 
-    fn referred(&self) -> impl Iterator<Item = Place> {
+    pub(crate) fn referred(&self) -> impl Iterator<Item = Place> {
         let references = self.stored.content.references.iter();
         references.map(|it| {
             (

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use security::acl::Guard;
 use serde_json::{Value, json};
 
-use crate::{Call, Record, State, decide};
+use crate::{Call, Record, RegistryMerge, State, decide};
 
 /// A registry with its log.
 #[derive(Default)]
@@ -412,4 +412,75 @@ proptest! {
             }
         }
     }
+}
+
+/// Appends what the target lacks, and checks that a second merge finds nothing to write.
+fn merge(source: &Bench, target: &mut Bench) -> RegistryMerge {
+    let merge = RegistryMerge::new(&source.state, &target.state);
+    for record in &merge.records {
+        target.append(record.clone());
+    }
+    assert_eq!(RegistryMerge::new(&source.state, &target.state).records, []);
+    merge
+}
+
+#[test]
+fn a_merge_keeps_ids_versions_and_contexts_and_works_in_both_directions() {
+    let (mut source, mut target) = (Bench::default(), Bench::default());
+    source.register("t-value", avro("a"));
+    source.register("t-value", avro("a b?"));
+    source.register("u-value", avro("a"));
+    source.register(":.sales:t-value", avro("c"));
+    source.get("DELETE /subjects/t-value/versions/1");
+    source.ask("PUT /config/t-value", json!({ "compatibility": "NONE" }));
+    source.ask("PUT /config", json!({ "compatibility": "FULL" }));
+    assert_eq!(merge(&source, &mut target).missing_count, 4);
+    for line in [
+        "GET /schemas?subjectPrefix=:*:&deleted=true",
+        "GET /schemas/ids/1/versions",
+        "GET /subjects/t-value/versions",
+        "GET /contexts",
+        "GET /config/t-value",
+    ] {
+        assert_eq!(target.compacted().get(line), source.get(line), "{line}");
+    }
+    assert_eq!(target.get("GET /config")["compatibilityLevel"], "BACKWARD");
+
+    // After a failover the target continues the IDs, and the failback brings only the new schema.
+    assert_eq!(target.register("t-value", avro("d")), 3);
+    assert_eq!(merge(&target, &mut source).records.len(), 1);
+    assert_eq!(source.register("t-value", avro("d")), 3);
+    assert_eq!(merge(&source, &mut target).missing_count, 0);
+}
+
+#[test]
+fn a_merge_leaves_out_conflicting_subjects_and_those_that_reference_them() {
+    let (mut source, mut target) = (Bench::default(), Bench::default());
+    let referencing = |name: &str, subject: &str, referred: &str| {
+        let fields = [json!({ "name": "f", "type": referred })];
+        json!({
+            "schema": json!({ "type": "record", "name": name, "fields": fields }).to_string(),
+            "references": [{ "name": referred, "subject": subject, "version": 1 }],
+        })
+    };
+    source.register("same-id", avro("a"));
+    source.register("same-id", avro("a b?"));
+    source.register("same-version", avro("c"));
+    source.register("direct", referencing("D", "same-id", "R"));
+    source.register("chained", referencing("C", "direct", "D"));
+    assert_eq!(source.register("free", avro("e")), 6);
+    target.register("same-version", avro("own"));
+    let own = target.get("GET /subjects/same-version/versions/1");
+
+    let merged = merge(&source, &mut target);
+    let conflicts = json!({
+        "chained": "version 1 references direct",
+        "direct": "version 1 references same-id",
+        "same-id": "ID 1 is a different schema in the target (version 1 of same-version)",
+        "same-version": "version 1 has ID 3 in the source and ID 1 in the target",
+    });
+    assert_eq!(json!(merged.conflicts), conflicts);
+    let mut target = target.compacted();
+    assert_eq!(target.get("GET /subjects"), json!(["free", "same-version"]));
+    assert_eq!(target.get("GET /subjects/same-version/versions/1"), own);
 }

@@ -1,0 +1,125 @@
+//! Works out which records give one registry the schemas of another, under the same IDs, subjects and versions.
+//!
+//! A merge only adds. It is therefore idempotent, and two registries can be merged in both directions without a loop.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+
+use crate::record::{Key, TENANT};
+use crate::state::Version;
+use crate::{Record, State, subject};
+
+/// The difference between a source registry and a target registry.
+#[derive(Debug, Default)]
+pub struct RegistryMerge {
+    /// The records to append to the target's topic. None replaces a value that the target has.
+    pub records: Vec<Record>,
+    /// Schema versions in the source, including soft-deleted ones.
+    pub version_count: usize,
+    /// Those of them that the target lacks, including the versions of conflicting subjects.
+    pub missing_count: usize,
+    /// The subjects that are left out, each with the reason.
+    pub conflicts: BTreeMap<String, String>,
+}
+
+impl RegistryMerge {
+    /// Compares the two registries.
+    ///
+    /// A subject with a conflict is left out as a whole: adding its other versions would change the latest version of a
+    /// subject that the target uses for something else.
+    #[must_use]
+    pub fn new(source: &State, target: &State) -> Self {
+        let versions = || source.subjects.values().flat_map(BTreeMap::values);
+        let mut missing: Vec<&Version> = versions().filter(|own| !has(target, own)).collect();
+        let missing_count = missing.len();
+        let conflicts = conflicts(&missing, target);
+        missing.retain(|version| !conflicts.contains_key(&*version.subject));
+        // In the order of registration, so that a schema follows those that it references.
+        missing.sort_by_key(|version| version.id);
+        let mut records = new_contexts(&missing, target);
+        records.extend(missing.iter().map(|new| new.record(new.is_deleted)));
+        for (name, config) in &source.configs {
+            let is_merged = source.subjects.contains_key(&**name) && !conflicts.contains_key(name);
+            if is_merged && !target.configs.contains_key(name) {
+                let mut value = json!(config);
+                value["subject"] = json!(name);
+                let subject = Some(name.clone());
+                records.push(Key::Config { subject }.with(value));
+            }
+        }
+        Self {
+            records,
+            version_count: versions().count(),
+            missing_count,
+            conflicts,
+        }
+    }
+}
+
+fn has(target: &State, version: &Version) -> bool {
+    let existing = target.version(&version.subject, version.number);
+    existing.is_some_and(|existing| existing.id == version.id && is_same_schema(existing, version))
+}
+
+/// Metadata and rules are not compared, because versions that share an ID may differ in them.
+fn is_same_schema(left: &Version, right: &Version) -> bool {
+    let (left, right) = (&left.stored.content, &right.stored.content);
+    left.schema == right.schema
+        && left.schema_type == right.schema_type
+        && left.references == right.references
+}
+
+fn conflicts(missing: &[&Version], target: &State) -> BTreeMap<String, String> {
+    let mut conflicts = BTreeMap::new();
+    for version in missing {
+        if let Some(reason) = collision(version, target) {
+            let subject = version.subject.to_string();
+            conflicts.entry(subject).or_insert(reason);
+        }
+    }
+    // In the target, a reference to a conflicting subject could resolve to a different schema.
+    loop {
+        let known_count = conflicts.len();
+        for version in missing {
+            let mut referred = version.referred();
+            if let Some((name, _)) = referred.find(|(name, _)| conflicts.contains_key(&**name)) {
+                let reason = || format!("version {} references {name}", version.number);
+                let subject = version.subject.to_string();
+                conflicts.entry(subject).or_insert_with(reason);
+            }
+        }
+        if conflicts.len() == known_count {
+            return conflicts;
+        }
+    }
+}
+
+/// Why adding the version would change the meaning of an ID or of a version in the target.
+fn collision(version: &Version, target: &State) -> Option<String> {
+    let (id, number) = (version.id, version.number);
+    let same_id = target.with_id(version.context(), id).next();
+    if let Some(other) = same_id.filter(|other| !is_same_schema(other, version)) {
+        return Some(format!(
+            "ID {id} is a different schema in the target (version {} of {})",
+            other.number, other.subject
+        ));
+    }
+    let other_id = target.version(&version.subject, number)?.id;
+    Some(format!(
+        "version {number} has ID {id} in the source and ID {other_id} in the target"
+    ))
+}
+
+fn new_contexts(versions: &[&Version], target: &State) -> Vec<Record> {
+    let is_new = |name: &&str| {
+        let known = target.contexts.get(*name);
+        *name != subject::DEFAULT_CONTEXT && !known.is_some_and(|context| context.is_recorded)
+    };
+    let names: BTreeSet<&str> = versions.iter().map(|version| version.context()).collect();
+    let record = |name: &str| {
+        let (tenant, context) = (TENANT.to_owned(), name.to_owned());
+        Key::Context { tenant, context }.with(json!({ "tenant": TENANT, "context": name }))
+    };
+    names.into_iter().filter(is_new).map(record).collect()
+}
