@@ -218,6 +218,22 @@ groups:
     annotations:
       summary: "Topic {{ $labels.topic }} gets no records any more."
       runbook_url: "docs/monitoring.md#raudaltopicsilent"
+  - alert: RaudalMirrorNotRunning
+    expr: "max by (job, flow) (raudal_mirror_active{job=~\"raudal.*\"}) == 0"
+    for: "5m"
+    labels:
+      severity: critical
+    annotations:
+      summary: "No broker runs the mirror flow {{ $labels.flow }}."
+      runbook_url: "docs/monitoring.md#raudalmirrornotrunning"
+  - alert: RaudalMirrorFailing
+    expr: "sum by (job, flow) (raudal_mirror_stalled_partitions{job=~\"raudal.*\"} + raudal_mirror_problems{job=~\"raudal.*\"}) > 0"
+    for: "5m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "The mirror flow {{ $labels.flow }} has {{ $value }} stalled partitions or failing tasks."
+      runbook_url: "docs/monitoring.md#raudalmirrorfailing"
   - alert: RaudalCertificateExpiring
     expr: "raudal_certificate_expiry_timestamp_seconds{job=~\"raudal.*\"} - time() < 14 * 86400"
     for: "0m"

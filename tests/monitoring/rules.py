@@ -15,6 +15,7 @@ BUCKET = "raudal_request_duration_seconds_bucket"
 LAG = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}'
 AGE = 'raudal_consumergroup_lag_seconds{consumergroup="g",topic="t",partition="0"}'
 MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}'
+MIRROR_ACTIVE = 'raudal_mirror_active{flow="A->B"}'
 OFFSETS_REPLICAS = 'kafka_topic_partition_replicas{topic="__consumer_offsets",partition="0"}'
 
 # Rule: the minute at which it is looked at, and for each series its values where the rule fires and where it does not.
@@ -71,6 +72,11 @@ CASES = {
     "TopicSilent": (
         30,
         {RECORDS + '{topic="t"}': ("0+600x10 6000x19", "0+600x30"), RECORDS: ("0+600x10 6000x19", "0+600x10 6000x19")},
+    ),
+    "MirrorNotRunning": (6, {MIRROR_ACTIVE: (0, 0), MIRROR_ACTIVE + "@2": (0, 1)}),
+    "MirrorFailing": (
+        6,
+        {'raudal_mirror_stalled_partitions{flow="A->B"}': (0, 0), 'raudal_mirror_problems{flow="A->B"}': (1, "0x2 1x3")},
     ),
     "CertificateExpiring": (1, {'raudal_certificate_expiry_timestamp_seconds{listener="S"}': (13 * 86400, 15 * 86400)}),
     "ClockSkew": (11, {"raudal_time_seconds": ("-6+60x11", "4+60x11")}),

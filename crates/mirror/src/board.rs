@@ -1,4 +1,4 @@
-//! What the tasks of a running flow share: how far each partition is, and what people were told.
+//! What the tasks of a running flow share: the progress of each partition, and the errors of failing tasks.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -12,10 +12,14 @@ use crate::Result;
 use crate::anchors::{Anchor, Anchors, Run};
 use crate::formats::{OffsetSync, Position};
 
-/// Elections take less than this. A partition that stands still for longer is reported.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
+const FAILURE_GRACE: Duration = Duration::from_secs(10);
 /// A trouble that lasts is told again after this time, if its words have changed.
 const TELL_EVERY: Duration = Duration::from_mins(1);
+/// The subject of the warning about stalled partitions, which are reported one by one and not as a failing task.
+const COPYING: &str = "copying";
+/// The subject under which the journal reports the outcome of writing offset syncs.
+const WRITING_SYNCS: &str = "writing offset syncs";
 
 /// A line for the person who runs a mirror.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,8 +37,17 @@ pub type Listener = Arc<dyn Fn(Note) + Send + Sync>;
 pub(crate) struct Board {
     listener: Listener,
     tracks: Mutex<BTreeMap<TopicPartition, Track>>,
-    /// The last warning about each subject whose trouble lasts.
-    told: Mutex<HashMap<String, (Instant, String)>>,
+    /// The tasks whose last attempt failed, by subject.
+    failures: Mutex<HashMap<String, TaskFailure>>,
+    /// The offset syncs that were last handed to the journal.
+    last_syncs: Mutex<Vec<OffsetSync>>,
+}
+
+struct TaskFailure {
+    since: Instant,
+    last_error: String,
+    /// The time and the text of the last warning.
+    warning: (Instant, String),
 }
 
 /// A partition of the source.
@@ -53,6 +66,8 @@ pub(crate) struct Track {
     is_first_run: bool,
     /// Since when the partition is not copied, and why.
     trouble: Option<(Instant, String)>,
+    /// Records that the target has acknowledged.
+    record_count: u64,
 }
 
 /// What the journal has to write.
@@ -74,6 +89,7 @@ impl Track {
 
     pub(crate) fn on_copied(&mut self, run: Run) {
         self.anchors.push(run);
+        self.record_count += run.count.unsigned_abs();
         let end = run.end();
         let last = Anchor::new(end.upstream - 1, end.downstream - 1);
         self.unsynced = Some((self.unsynced.map_or(run.start, |it| it.0), last));
@@ -96,7 +112,7 @@ impl Track {
 
     fn lasting_trouble(&self) -> Option<&String> {
         let trouble = self.trouble.as_ref();
-        let lasting = trouble.filter(|(since, _)| since.elapsed() >= PATIENCE);
+        let lasting = trouble.filter(|(since, _)| since.elapsed() >= FAILURE_GRACE);
         lasting.map(|(_, why)| why)
     }
 }
@@ -106,7 +122,8 @@ impl Board {
         Self {
             listener,
             tracks: Mutex::default(),
-            told: Mutex::default(),
+            failures: Mutex::default(),
+            last_syncs: Mutex::default(),
         }
     }
 
@@ -133,6 +150,38 @@ impl Board {
     /// The offset of the source from which on a partition is not copied yet.
     pub(crate) fn copied_end(&self, partition: &TopicPartition) -> Option<Offset> {
         self.resumed(partition, |position, _anchors| position.copied_end())
+    }
+
+    /// As [`Board::copied_end`], but falls back to the stored position while the partition is not being copied.
+    pub(crate) fn known_end(&self, partition: &TopicPartition) -> Option<Offset> {
+        let tracks = self.tracks.lock();
+        Some(tracks.get(partition)?.position.as_ref()?.copied_end())
+    }
+
+    pub(crate) fn record_count(&self) -> u64 {
+        let tracks = self.tracks.lock();
+        tracks.values().map(|track| track.record_count).sum()
+    }
+
+    pub(crate) fn stalled_count(&self) -> usize {
+        let tracks = self.tracks.lock();
+        tracks.values().filter_map(Track::lasting_trouble).count()
+    }
+
+    /// The last error of each task that has been failing for [`FAILURE_GRACE`], by subject.
+    pub(crate) fn lasting_problems(&self) -> BTreeMap<String, String> {
+        let failures = self.failures.lock();
+        let lasting = failures.iter().filter(|(subject, failure)| {
+            *subject != COPYING && failure.since.elapsed() >= FAILURE_GRACE
+        });
+        lasting
+            .map(|(subject, failure)| (subject.clone(), failure.last_error.clone()))
+            .collect()
+    }
+
+    /// Forgets the failure of a task that will not run again.
+    pub(crate) fn forget_failure(&self, subject: &str) {
+        self.failures.lock().remove(subject);
     }
 
     /// The partition is no longer copied. Its position stays, in case its topic comes back.
@@ -167,6 +216,13 @@ impl Board {
                 }));
             }
         }
+        // Without a retry, one failed write would remain a problem for as long as the flow is idle.
+        let has_failed = self.failures.lock().contains_key(WRITING_SYNCS);
+        let mut last_syncs = self.last_syncs.lock();
+        if has_failed && changes.syncs.is_empty() {
+            changes.syncs.clone_from(&last_syncs);
+        }
+        last_syncs.clone_from(&changes.syncs);
         changes
     }
 
@@ -186,7 +242,7 @@ impl Board {
                 more => format!("{first} and {more} more partitions stand still: {why}"),
             })
         };
-        self.tell_of("copying", trouble);
+        self.tell_of(COPYING, trouble);
     }
 
     /// Tells that work which is repeated has failed, and when it succeeds again.
@@ -196,22 +252,33 @@ impl Board {
     }
 
     fn tell_of(&self, subject: &str, trouble: Option<String>) {
-        let note = {
-            let mut told = self.told.lock();
-            match (told.get(subject), trouble) {
-                (None, None) => return,
-                (Some((at, old)), Some(new)) if *old == new || at.elapsed() < TELL_EVERY => return,
-                (_, Some(new)) => {
-                    told.insert(subject.to_owned(), (Instant::now(), new.clone()));
-                    Note::Warning(format!("{subject}: {new}"))
-                }
-                (Some(_), None) => {
-                    told.remove(subject);
-                    Note::News(format!("{subject}: works again"))
-                }
+        let Some(error) = trouble else {
+            let has_recovered = self.failures.lock().remove(subject).is_some();
+            if has_recovered {
+                self.tell(format!("{subject}: works again"));
             }
+            return;
         };
-        (self.listener)(note);
+        let now = Instant::now();
+        {
+            let mut failures = self.failures.lock();
+            if let Some(failure) = failures.get_mut(subject) {
+                failure.last_error.clone_from(&error);
+                let (warned_at, warning) = &failure.warning;
+                if *warning == error || warned_at.elapsed() < TELL_EVERY {
+                    return;
+                }
+                failure.warning = (now, error.clone());
+            } else {
+                let failure = TaskFailure {
+                    since: now,
+                    last_error: error.clone(),
+                    warning: (now, error.clone()),
+                };
+                failures.insert(subject.to_owned(), failure);
+            }
+        }
+        self.warn(format!("{subject}: {error}"));
     }
 
     pub(crate) fn tell(&self, news: String) {
@@ -220,5 +287,40 @@ impl Board {
 
     pub(crate) fn warn(&self, warning: String) {
         (self.listener)(Note::Warning(warning));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Error;
+
+    fn fail(board: &Board, subject: &str, reason: &str) {
+        board.on_outcome::<()>(subject, Err(Error::State(reason.to_owned())));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_task_is_a_problem_from_ten_seconds_of_failure_until_it_succeeds() {
+        let board = Board::new(Arc::new(drop::<Note>));
+        fail(&board, "checkpoints", "first");
+        assert_eq!(board.lasting_problems().len(), 0);
+        tokio::time::advance(FAILURE_GRACE).await;
+        fail(&board, "checkpoints", "second");
+        assert_eq!(board.lasting_problems()["checkpoints"], "second");
+        board.on_outcome("checkpoints", Ok(()));
+        assert_eq!(board.lasting_problems().len(), 0);
+    }
+
+    #[test]
+    fn an_idle_flow_retries_the_offset_syncs_that_it_failed_to_write() {
+        let board = Board::new(Arc::new(drop::<Note>));
+        let run = Run::of_record(Anchor::new(7, 5));
+        board.track(&TopicPartition::new("t", 0), |track| track.on_copied(run));
+        let syncs = board.take_changes().syncs;
+        assert_eq!(syncs.len(), 1);
+        fail(&board, WRITING_SYNCS, "timeout");
+        assert_eq!(board.take_changes().syncs, syncs);
+        board.on_outcome(WRITING_SYNCS, Ok(()));
+        assert_eq!(board.take_changes().syncs, []);
     }
 }

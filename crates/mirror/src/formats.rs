@@ -1,4 +1,6 @@
-//! The records of MirrorMaker 2's own topics, byte for byte.
+//! The records of MirrorMaker 2's own topics, byte for byte, and the mirror's status record.
+
+use std::collections::BTreeMap;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use serde::{Deserialize, Serialize};
@@ -8,6 +10,10 @@ use crate::anchors::Anchor;
 
 /// The connector under whose name Kafka Connect stores MirrorMaker's positions.
 const CONNECTOR: &str = "MirrorSourceConnector";
+/// The connector name in the key of the status record. MirrorMaker 2 and older mirrors skip records of other connectors.
+const STATUS_CONNECTOR: &str = "RaudalMirror";
+/// Keeps the status record small when thousands of topics have a problem.
+const STATUS_PROBLEMS_MAX: usize = 100;
 /// The version of heartbeats and checkpoints.
 const VERSION: i16 = 0;
 
@@ -150,6 +156,25 @@ impl Position {
     pub(crate) fn decode(value: &[u8]) -> Option<Self> {
         serde_json::from_slice(value).ok()
     }
+}
+
+pub(crate) fn status_key(source_alias: &str) -> Bytes {
+    let partition = BTreeMap::from([("cluster", source_alias)]);
+    json(&(STATUS_CONNECTOR, partition))
+}
+
+/// The record with the error of each failing task of a flow. `None` says that the mirror has stopped.
+pub(crate) fn status_record(
+    source_alias: &str,
+    problems: Option<&BTreeMap<String, String>>,
+) -> Entry {
+    let first: Option<BTreeMap<_, _>> =
+        problems.map(|all| all.iter().take(STATUS_PROBLEMS_MAX).collect());
+    (status_key(source_alias), json(&first))
+}
+
+pub(crate) fn decode_status(value: &[u8]) -> Option<BTreeMap<String, String>> {
+    serde_json::from_slice(value).ok()
 }
 
 fn json(value: &impl Serialize) -> Bytes {

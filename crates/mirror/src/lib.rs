@@ -5,6 +5,7 @@
 //! settings ─▶ flow ─┬─ topics    what is copied; makes it in the target
 //!                   ├─ copy      batches, as they are, each record once
 //!                   ├─ journal   how far, in mm2-offsets and mm2-offset-syncs
+//!                   ├─ schema_sync  the schemas that the target's registry lacks
 //!                   └─ groups    offsets, translated: checkpoints
 //! status, verify, failover       read the same topics, beside a flow or without one
 //! migrate                        one flow that keeps all names, and its end
@@ -23,9 +24,11 @@ pub mod flow;
 mod formats;
 mod groups;
 mod journal;
+mod logs;
 pub mod migrate;
 mod pair;
 mod records;
+mod schema_sync;
 pub mod settings;
 pub mod status;
 mod stretch;
@@ -38,3 +41,4 @@ pub mod verify;
 pub use board::{Listener, Note};
 pub use error::{Error, Result};
 pub use pair::{Pair, Side};
+pub use schema_sync::SchemaComparison;

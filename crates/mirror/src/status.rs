@@ -1,13 +1,26 @@
-//! How far a flow is, whether a mirror or MirrorMaker 2 runs it, and also while its source is down.
+//! The progress and the problems of a flow. Works whether a mirror or MirrorMaker 2 runs it, and while its source is down.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
 
 use client::OffsetSpec;
-use types::{Offset, TimestampMs, TopicPartition};
+use client::admin::GroupFilter;
+use tokio::time::{Instant, sleep};
+use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
+use crate::formats::{self, Position};
 use crate::pair::partitions_of;
+use crate::records::Item;
+use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::Flow;
 use crate::{Error, Pair, Result, Side, groups, journal, topics};
+
+/// How long [`status`] waits for a running mirror to pick up a new topic or schema before it reports it as not copied.
+const PICKUP_TIMEOUT: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// A mirror rewrites its status record every 10 s. The rest of this time allows for elections and clock skew.
+const STATUS_RECORD_EXPIRY_MS: i64 = 120_000;
 
 /// The program that runs a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +42,10 @@ pub struct Status {
     pub partitions: Vec<PartitionStatus>,
     /// When each group got its last checkpoint.
     pub checkpoints: BTreeMap<String, TimestampMs>,
+    /// `None` if the flow copies no schemas, or the registries could not be compared.
+    pub schemas: Option<SchemaComparison>,
+    /// Every reason why something is not being copied. Empty if the flow is healthy.
+    pub problems: Vec<String>,
 }
 
 /// How far a partition is copied.
@@ -44,80 +61,267 @@ pub struct PartitionStatus {
     pub source_end: Option<Offset>,
     /// The offsets that are left to copy.
     pub lag: Option<i64>,
-    /// Why it stands still.
+    /// Why it is not being copied.
     pub trouble: Option<String>,
 }
 
-/// Asks both clusters.
+/// Queries both clusters. Takes up to 10 s longer while a running mirror has not picked up a new topic or schema.
 ///
 /// # Errors
-/// The target cannot be asked.
+/// The target cannot be queried.
 pub async fn status(flow: &Flow) -> Result<Status> {
-    let (alias, rules) = (&flow.source.alias, &flow.rules);
     let target = Side::connect(&flow.target).await?;
-    let mut listed = groups::list(&target).await?.into_iter();
-    let group = listed.find(|it| it.group_id == rules.own_topics.group && groups::has_members(it));
-    let runner = group.map(|group| match group.protocol_type.as_str() {
-        "connect" => Runner::MirrorMaker,
-        _ => Runner::Raudal,
-    });
+    let deadline = Instant::now() + PICKUP_TIMEOUT;
+    loop {
+        let (status, is_final) = Box::pin(observe(flow, &target)).await?;
+        if is_final || Instant::now() >= deadline {
+            return Ok(status);
+        }
+        sleep(RETRY_INTERVAL).await;
+    }
+}
+
+/// Returns the status, and `false` if its only problems are ones that the mirror may be about to resolve.
+async fn observe(flow: &Flow, target: &Side) -> Result<(Status, bool)> {
+    let (alias, rules) = (&flow.source.alias, &flow.rules);
+    let runner = runner(target, &rules.own_topics.group).await?;
     let mut checkpoints = BTreeMap::new();
-    for (checkpoint, at_ms) in journal::checkpoints(&target, alias, rules).await? {
+    for (checkpoint, at_ms) in journal::checkpoints(target, alias, rules).await? {
         let newest = checkpoints.entry(checkpoint.group).or_insert(at_ms);
         *newest = at_ms.max(*newest);
     }
-    let positions = journal::positions(&target, alias, rules).await?;
-    let (bounds, source_error) = match source_bounds(flow, target).await {
-        Ok(bounds) => (bounds, None),
-        Err(error) => (
-            positions.keys().map(|it| (it.clone(), None)).collect(),
-            Some(error),
-        ),
+    let positions = journal::positions(target, alias, rules).await?;
+    let record = read_status_record(flow, target).await?;
+    let (mut problems, expiry) = reported_problems(record, runner, SystemClock::new().wall_ms());
+    let mut is_final = runner != Some(Runner::Raudal) || !problems.is_empty();
+    problems.extend(expiry.map(|reason| ("status".to_owned(), reason)));
+
+    let source = async {
+        let pair = Pair::of(flow, Side::connect(&flow.source).await?, target.clone());
+        Ok::<_, Error>((source_partitions(&pair).await?, pair))
     };
-    let partitions = bounds.into_iter().map(|(partition, bounds)| {
-        let position = positions.get(&partition);
-        let copied_end = position.map(|it| it.copied_end());
-        PartitionStatus {
-            remote: rules.naming.remote(alias, &partition.topic),
-            partition,
-            copied_end,
-            source_end: bounds.map(|(_, end)| end),
-            lag: bounds.map(|(start, end)| (end - copied_end.unwrap_or(0).max(start)).max(0)),
-            trouble: position.and_then(|it| it.trouble.clone()),
+    let (sources, pair, source_error) = match source.await {
+        Ok((sources, pair)) => (sources, Some(pair), None),
+        Err(error) => {
+            let known = positions.keys().cloned().map(SourcePartition::unknown);
+            (known.collect(), None, Some(error))
         }
-    });
-    Ok(Status {
+    };
+    let mut schemas = None;
+    if let Some(pair) = pair.filter(|_| flow.syncs_schemas) {
+        let task = schema_sync::TASK.to_owned();
+        match Box::pin(schema_sync::compare(&pair)).await {
+            Ok(comparison) => schemas = comparison,
+            Err(error) => drop(problems.insert(task.clone(), error.to_string())),
+        }
+        if let Some(conflict) = schemas
+            .as_ref()
+            .and_then(SchemaComparison::conflict_summary)
+        {
+            problems.insert(task, conflict);
+            is_final = true;
+        } else if let Some(count @ 1..) = schemas.as_ref().map(|found| found.missing_count) {
+            let missing = || format!("{} lacks {count} schema versions", target.alias);
+            problems.entry(task).or_insert_with(missing);
+        }
+    }
+
+    let partition_status = |source: SourcePartition| {
+        let position = positions.get(&source.partition);
+        source.status(flow, position, runner)
+    };
+    let partitions: Vec<_> = sources.into_iter().map(partition_status).collect();
+    let mut stored = partitions
+        .iter()
+        .filter_map(|status| positions.get(&status.partition));
+    is_final |= source_error.is_some() || stored.any(|position| position.trouble.is_some());
+    let of_runner = runner
+        .is_none()
+        .then(|| "no process runs the flow".to_owned());
+    let of_source = source_error
+        .as_ref()
+        .map(|error| format!("source: {error}"));
+    let of_tasks = problems.iter().map(|(task, why)| format!("{task}: {why}"));
+    let problems = of_runner.into_iter().chain(of_source).chain(of_tasks);
+    let problems: Vec<String> = problems.chain(stalled_summary(&partitions)).collect();
+    is_final |= problems.is_empty();
+    let status = Status {
         runner,
         source_error,
-        partitions: partitions.collect(),
+        partitions,
         checkpoints,
+        schemas,
+        problems,
+    };
+    Ok((status, is_final))
+}
+
+/// A broker that does not respond matters only if no other broker has the flow's group.
+async fn runner(target: &Side, group_id: &str) -> Result<Option<Runner>> {
+    let listing = target.admin.list_groups(&GroupFilter::default()).await;
+    let mut listing = listing.map_err(target.blame())?;
+    let mut listed = listing.groups.iter();
+    let own = listed.find(|group| group.group_id == group_id && groups::has_members(group));
+    match (own, listing.failed.pop()) {
+        (Some(group), _) if group.protocol_type == "connect" => Ok(Some(Runner::MirrorMaker)),
+        (Some(_group), _) => Ok(Some(Runner::Raudal)),
+        (None, Some((_broker, error))) => Err(target.blame()(error)),
+        (None, None) => Ok(None),
+    }
+}
+
+/// The errors of a mirror's failing tasks, and when it wrote them.
+type StatusRecord = (BTreeMap<String, String>, TimestampMs);
+
+/// `None` if the last mirror stopped cleanly, or is of a version that writes no such record.
+async fn read_status_record(flow: &Flow, target: &Side) -> Result<Option<StatusRecord>> {
+    let (key, mut newest) = (formats::status_key(&flow.source.alias), None);
+    let on_item = |item: Item| {
+        if item.record.key.as_ref() == Some(&key) {
+            let value = item.record.value.unwrap_or_default();
+            newest = formats::decode_status(&value).map(|problems| (problems, item.timestamp_ms));
+        }
+    };
+    journal::read(target, &flow.rules.own_topics.positions, on_item).await?;
+    Ok(newest)
+}
+
+/// The problems in the record that still apply, and a reason if the record of a running mirror has expired.
+///
+/// A recent record applies without a runner too: a mirror that fails to start gives the flow up between its attempts.
+fn reported_problems(
+    record: Option<StatusRecord>,
+    runner: Option<Runner>,
+    now_ms: TimestampMs,
+) -> (BTreeMap<String, String>, Option<String>) {
+    let Some((problems, at_ms)) = record.filter(|_| runner != Some(Runner::MirrorMaker)) else {
+        return (BTreeMap::new(), None);
+    };
+    let age_ms = now_ms.saturating_sub(at_ms);
+    if age_ms < STATUS_RECORD_EXPIRY_MS {
+        return (problems, None);
+    }
+    let reason = format!(
+        "the mirror last reported {} s ago; check its log and its clock",
+        age_ms / 1000
+    );
+    (BTreeMap::new(), runner.map(|_raudal| reason))
+}
+
+fn stalled_summary(partitions: &[PartitionStatus]) -> Option<String> {
+    let mut stalled = partitions
+        .iter()
+        .filter_map(|status| Some((&status.partition, status.trouble.as_ref()?)));
+    let (first, reason) = stalled.next()?;
+    Some(match stalled.count() {
+        0 => format!("{first} is not being copied: {reason}"),
+        more => format!("{first} and {more} more partitions are not being copied: {reason}"),
     })
 }
 
-/// The start and the end of each partition that is to be copied, if its leader tells them.
-async fn source_bounds(
-    flow: &Flow,
-    target: Side,
-) -> Result<Vec<(TopicPartition, Option<(Offset, Offset)>)>> {
-    let pair = Pair::of(flow, Side::connect(&flow.source).await?, target);
-    let listed = topics::list(&pair).await?;
-    let partitions: Vec<_> = listed
-        .iter()
-        .flat_map(|it| partitions_of(&it.source))
-        .collect();
-    let isolation_level = flow.rules.isolation_level;
-    let starts = pair
-        .source
-        .offsets(&partitions, OffsetSpec::Earliest, isolation_level)
-        .await?;
-    let ends = pair
-        .source
-        .offsets(&partitions, OffsetSpec::Latest, isolation_level)
-        .await?;
-    let with_bounds = partitions.into_iter().map(|partition| {
-        let of = |all: &BTreeMap<_, Result<Offset>>| all.get(&partition)?.as_ref().ok().copied();
-        let bounds = of(&starts).zip(of(&ends));
-        (partition, bounds)
+/// A partition that the flow has to copy.
+pub(crate) struct SourcePartition {
+    pub(crate) partition: TopicPartition,
+    /// From the log start offset to the end that the flow may read. `None` if the source is down.
+    bounds: Option<Result<Range<Offset>>>,
+    is_copy_missing: bool,
+}
+
+impl SourcePartition {
+    const fn unknown(partition: TopicPartition) -> Self {
+        Self {
+            partition,
+            bounds: None,
+            is_copy_missing: false,
+        }
+    }
+
+    fn offsets(&self) -> Option<&Range<Offset>> {
+        self.bounds.as_ref()?.as_ref().ok()
+    }
+
+    /// The offsets that are left to copy, if the source reported its own.
+    pub(crate) fn lag(&self, copied_end: Option<Offset>) -> Option<i64> {
+        let offsets = self.offsets()?;
+        let copied_end = copied_end.filter(|_| !self.is_copy_missing).unwrap_or(0);
+        Some((offsets.end - copied_end.max(offsets.start)).max(0))
+    }
+
+    fn status(
+        self,
+        flow: &Flow,
+        position: Option<&Position>,
+        runner: Option<Runner>,
+    ) -> PartitionStatus {
+        let naming = &flow.rules.naming;
+        let remote = naming.remote(&flow.source.alias, &self.partition.topic);
+        let trouble = if self.is_copy_missing {
+            let (alias, index) = (&flow.target.alias, self.partition.partition);
+            Some(format!("{remote}-{index} does not exist in {alias}"))
+        } else if let Some(reason) = position.and_then(|stored| stored.trouble.clone()) {
+            Some(reason)
+        } else if let Some(Err(error)) = &self.bounds {
+            Some(error.to_string())
+        } else {
+            // MirrorMaker 2 stores positions only once a minute, and none for an empty partition.
+            let is_unstarted = position.is_none() && runner == Some(Runner::Raudal);
+            is_unstarted.then(|| "the mirror has not stored a position for it".to_owned())
+        };
+        let copied_end = position.map(Position::copied_end);
+        PartitionStatus {
+            remote,
+            copied_end,
+            source_end: self.offsets().map(|offsets| offsets.end),
+            lag: self.lag(copied_end),
+            trouble,
+            partition: self.partition,
+        }
+    }
+}
+
+/// The partitions that the flow has to copy, in order.
+pub(crate) async fn source_partitions(pair: &Pair) -> Result<Vec<SourcePartition>> {
+    let (mut partitions, mut are_missing) = (Vec::new(), Vec::new());
+    for topic in topics::list(pair).await? {
+        for partition in partitions_of(&topic.source) {
+            let copy = topic.target.as_ref();
+            are_missing.push(copy.is_none_or(|copy| copy.partition(partition.partition).is_none()));
+            partitions.push(partition);
+        }
+    }
+    let (source, isolation_level) = (&pair.source, pair.rules.isolation_level);
+    let offsets = |spec| source.offsets(&partitions, spec, isolation_level);
+    let mut starts = offsets(OffsetSpec::Earliest).await?;
+    let mut ends = offsets(OffsetSpec::Latest).await?;
+    let described = partitions.into_iter().zip(are_missing);
+    let described = described.map(|(partition, is_copy_missing)| {
+        let both = starts.remove(&partition).zip(ends.remove(&partition));
+        SourcePartition {
+            bounds: both.map(|(start, end)| Ok(start?..end?)),
+            partition,
+            is_copy_missing,
+        }
     });
-    Ok(with_bounds.collect())
+    Ok(described.collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_status_record_applies_until_it_expires_and_never_to_mirror_maker() {
+        let problems = BTreeMap::from([("topics".to_owned(), "denied".to_owned())]);
+        for (runner, age_ms, expected) in [
+            (Some(Runner::Raudal), 0, (1, false)),
+            (None, 0, (1, false)),
+            (Some(Runner::MirrorMaker), 0, (0, false)),
+            (Some(Runner::Raudal), STATUS_RECORD_EXPIRY_MS, (0, true)),
+            (None, STATUS_RECORD_EXPIRY_MS, (0, false)),
+        ] {
+            let (applying, expiry) = reported_problems(Some((problems.clone(), 0)), runner, age_ms);
+            let found = (applying.len(), expiry.is_some());
+            assert_eq!(found, expected, "{runner:?} after {age_ms} ms");
+        }
+    }
 }

@@ -7,6 +7,9 @@ use std::sync::Arc;
 
 use config::server::ServerConfig;
 use futures_util::future::join_all;
+use metrics::names::mirror as names;
+use metrics::{Family, Page, Registry, Source, Value};
+use mirror::flow::{FlowMetrics, FlowMonitor};
 use mirror::settings::{Flow, Settings};
 use mirror::{Listener, Note};
 use tokio::runtime::Builder;
@@ -32,7 +35,7 @@ pub(crate) struct Mirroring {
 }
 
 impl Mirroring {
-    pub(crate) fn start(settings: Settings) -> Result<Self, Failure> {
+    pub(crate) fn start(settings: Settings, metrics: &Registry) -> Result<Self, Failure> {
         for note in &settings.notes {
             warn!("mirror: {note}");
         }
@@ -40,14 +43,16 @@ impl Mirroring {
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(no_thread)?;
         let (stop, (running, ended)) = (CancellationToken::new(), oneshot::channel());
-        let flows = settings.flows.into_iter().map(|flow| {
-            let listener = to_log(&flow);
-            mirror::flow::run(flow, listener, stop.clone())
+        let monitored = settings.flows.into_iter().map(|flow| {
+            let monitor = FlowMonitor::new(to_log(&flow));
+            (flow, monitor)
         });
-        let flows = join_all(flows);
+        let flows = Arc::new(MonitoredFlows(monitored.collect()));
+        metrics.add(Arc::downgrade(&(Arc::clone(&flows) as Arc<dyn Source>)));
+        let stopped = stop.clone();
         let thread = std::thread::Builder::new().name("raudal-mirror".to_owned());
         let spawned = thread.spawn(move || {
-            runtime.block_on(flows);
+            runtime.block_on(flows.run(&stopped));
             drop(running);
         });
         spawned.map_err(no_thread)?;
@@ -59,6 +64,44 @@ impl Mirroring {
     pub(crate) async fn stop(self) {
         drop(self.stop);
         drop(self.ended.await);
+    }
+}
+
+/// The node's flows, as a source of metrics.
+struct MonitoredFlows(Vec<(Flow, FlowMonitor)>);
+
+impl MonitoredFlows {
+    async fn run(&self, stop: &CancellationToken) {
+        let running = self.0.iter().map(|(flow, monitor)| async move {
+            tokio::select! {
+                () = mirror::flow::run_monitored(flow, monitor, stop) => {}
+                never = monitor.measure_lag() => match never {},
+            }
+        });
+        join_all(running).await;
+    }
+}
+
+impl Source for MonitoredFlows {
+    fn write(&self, page: &mut Page<'_>) {
+        // A disabled flow only writes heartbeats.
+        let enabled = self.0.iter().filter(|(flow, _)| flow.is_enabled);
+        let flows: Vec<_> = enabled
+            .map(|(flow, monitor)| (flow.name(), monitor.metrics()))
+            .collect();
+        let mut write = |family: &'static Family, value: fn(&FlowMetrics) -> Option<Value>| {
+            let mut samples = page.family(family);
+            for (name, metrics) in &flows {
+                if let Some(value) = value(metrics) {
+                    samples.add(&[name.as_str().into()], value);
+                }
+            }
+        };
+        write(&names::ACTIVE, |flow| Some(flow.is_active.into()));
+        write(&names::LAG, |flow| flow.lag.map(Value::from));
+        write(&names::RECORDS, |flow| Some(flow.record_count.into()));
+        write(&names::STALLED, |flow| Some(flow.stalled_count.into()));
+        write(&names::PROBLEMS, |flow| Some(flow.problem_count.into()));
     }
 }
 

@@ -19,8 +19,9 @@ use tokio::task::JoinSet;
 use tracing::{info, warn};
 use types::{Clock, ErrorCode, SystemClock};
 
+use crate::adopt;
 use crate::between_nodes::Diallers;
-use crate::data::{Directories, UnopenedDirectories};
+use crate::data::{Directories, UnopenedDirectories, blocking};
 use crate::failure::{Failure, listen_remedy};
 use crate::http::Http;
 use crate::logging;
@@ -53,10 +54,11 @@ async fn run_for(
     let mirror = mirroring::settings(&config)?;
     let config = Arc::new(config);
     let clock = Arc::new(clock);
+    let metrics = Arc::<Registry>::default();
     let starting = async {
         late::wait(&config, supervisor).await?;
         supervisor.status("opening its data folders");
-        let metrics = Arc::<Registry>::default();
+        let metrics = Arc::clone(&metrics);
         let http = Http::start(
             &config,
             Arc::clone(&clock),
@@ -77,7 +79,8 @@ async fn run_for(
     http.started(node.broker.as_ref());
     node.log_started(&config, &http, clock.monotonic());
     node.log_news(&config).await;
-    let mirror = mirror.map(Mirroring::start).transpose()?;
+    let mirror = mirror.map(|settings| Mirroring::start(settings, &metrics));
+    let mirror = mirror.transpose()?;
     supervisor.ready();
     let watching = node
         .watchdog()
@@ -174,6 +177,8 @@ impl Node {
         let diallers = Diallers::new(&config).await?;
         let to_controllers = &diallers.to_controllers;
         let unopened = UnopenedDirectories::inspect(&config, Arc::clone(&clock)).await?;
+        let adopted = Arc::clone(&config);
+        blocking(move || adopt::before_start(&adopted)).await?;
         let (mut quorum, directories) = match unopened.cluster_id().map(str::to_owned) {
             Some(cluster_id) => {
                 let directories = unopened.open(cluster_id).await?;

@@ -58,7 +58,9 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ),
     (
         "mirror",
-        &["types", "protocol", "security", "config", "client"],
+        &[
+            "types", "protocol", "security", "config", "registry", "client",
+        ],
     ),
     // the laboratory
     (

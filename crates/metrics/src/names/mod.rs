@@ -28,6 +28,7 @@ pub mod controller;
 pub mod disks;
 pub mod groups;
 pub mod limits;
+pub mod mirror;
 pub mod partitions;
 pub mod process;
 pub mod quorum;
@@ -51,6 +52,7 @@ pub const TABLES: &[(&str, &[&Family])] = &[
     ("Disks", disks::ALL),
     ("Controller", controller::ALL),
     ("Quorum", quorum::ALL),
+    ("Mirror", mirror::ALL),
     ("Metrics of clients", clients::ALL),
     ("Left out", limits::ALL),
 ];

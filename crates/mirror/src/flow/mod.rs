@@ -1,6 +1,8 @@
 //! Runs a flow, whatever becomes of its clusters.
 
+mod monitor;
 mod seat;
+mod status_writer;
 mod work;
 
 use std::convert::Infallible;
@@ -13,10 +15,13 @@ use types::{Clock as _, SystemClock};
 
 use crate::board::Board;
 use crate::journal::{self, Past, Pen};
+use crate::schema_sync::{self, SchemaComparison};
 use crate::settings::Flow;
 use crate::settings::names::HEARTBEATS;
 use crate::{Listener, Pair, Result, Side, acls, formats, groups, topics};
+pub use monitor::{FlowMetrics, FlowMonitor};
 pub(crate) use seat::Seat;
+use status_writer::StatusWriter;
 pub(crate) use work::Work;
 
 /// The pause before a flow begins again.
@@ -25,34 +30,40 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Runs the flow until `stop`. Failures are told to the listener, and tried again. Any number of processes may run the
 /// same flow: one of them works, and the others stand by.
 pub async fn run(flow: Flow, listener: Listener, stop: CancellationToken) {
+    run_monitored(&flow, &FlowMonitor::new(listener), &stop).await;
+}
+
+/// As [`run`], with a monitor from which the caller reads the flow's metrics.
+pub async fn run_monitored(flow: &Flow, monitor: &FlowMonitor, stop: &CancellationToken) {
     if !flow.is_enabled && flow.rules.emit_heartbeats.is_none() {
         return;
     }
-    let log = Board::new(Arc::clone(&listener));
     while !stop.is_cancelled() {
         let mut turn = Turn::default();
-        let served = Box::pin(turn.serve(&flow, &log, &listener));
+        let served = Box::pin(turn.serve(flow, monitor));
         if let Some(Err(error)) = stop.run_until_cancelled(served).await {
-            log.on_outcome::<()>(SUBJECT, Err(error));
+            monitor.log.on_outcome::<()>(SUBJECT, Err(error));
         }
-        turn.end().await;
+        Box::pin(turn.end(monitor, stop.is_cancelled())).await;
         stop.run_until_cancelled(sleep(PAUSE)).await;
     }
 }
 
 const SUBJECT: &str = "flow";
+const HEARTBEATS_TASK: &str = "writing heartbeats";
 
 /// What has to be ended in order when a process no longer runs a flow.
 #[derive(Debug, Default)]
 struct Turn {
     seat: Option<Seat>,
     work: Option<Work>,
+    status_writer: Option<StatusWriter>,
 }
 
 impl Turn {
     /// Waits for this process's turn, and works until it is over.
-    async fn serve(&mut self, flow: &Flow, log: &Board, listener: &Listener) -> Result<()> {
-        let (rules, own) = (&flow.rules, &flow.rules.own_topics);
+    async fn serve(&mut self, flow: &Flow, monitor: &FlowMonitor) -> Result<()> {
+        let (rules, own, log) = (&flow.rules, &flow.rules.own_topics, &monitor.log);
         let target = Side::connect(&flow.target).await?;
         // A process that cannot reach the source leaves the flow to one that can.
         let pair = match flow.is_enabled {
@@ -78,31 +89,52 @@ impl Turn {
             .seat
             .insert(Seat::new(&target, &own.group, topic).await?);
         seat.take(log).await?;
+        self.status_writer = pair.as_ref().map(StatusWriter::new).transpose()?;
+        let reporting = async {
+            match &self.status_writer {
+                Some(writer) => writer.run(monitor).await,
+                None => std::future::pending().await,
+            }
+        };
         let working = async {
             let Some(pair) = pair else {
                 log.on_outcome(SUBJECT, Ok(()));
                 return std::future::pending().await;
             };
-            let board = Arc::new(Board::new(Arc::clone(listener)));
+            let board = Arc::new(Board::new(Arc::clone(&monitor.listener)));
             let work = self.work.insert(Work::start(&pair, &board).await?);
+            monitor.on_started(&pair, &board);
             log.on_outcome(SUBJECT, Ok(()));
             log.tell("this process runs the flow".to_owned());
-            Err(work.failed().await)
+            tokio::select! {
+                error = work.failed() => Err(error),
+                never = schema_sync::watch(&pair, &board), if flow.syncs_schemas => match never {},
+            }
         };
         tokio::select! {
             failed = working => return failed,
+            never = reporting => match never {},
             Err(error) = beat(flow, &target, log) => return Err(error),
             lost = seat.lost() => lost?,
         }
+        // The status record now belongs to the process that has taken over.
+        self.status_writer = None;
         if flow.is_enabled {
             log.tell("this process no longer runs the flow".to_owned());
         }
         Ok(())
     }
 
-    async fn end(self) {
+    async fn end(self, monitor: &FlowMonitor, is_stopping: bool) {
         if let Some(work) = self.work {
             work.stop().await;
+        }
+        monitor.on_stopped();
+        monitor.log.forget_failure(HEARTBEATS_TASK);
+        monitor.log.forget_failure(status_writer::TASK);
+        if let Some(writer) = self.status_writer {
+            let problems = (!is_stopping).then(|| monitor.problems());
+            writer.finish(problems.as_ref()).await;
         }
         if let Some(mut seat) = self.seat {
             seat.leave().await;
@@ -118,7 +150,7 @@ async fn beat(flow: &Flow, target: &Side, log: &Board) -> Result<Infallible> {
     let (pen, clock) = (Pen::new(target, HEARTBEATS)?, SystemClock::new());
     loop {
         let entry = formats::heartbeat(&flow.source.alias, &target.alias, clock.wall_ms());
-        log.on_outcome("writing heartbeats", pen.write(vec![entry]).await);
+        log.on_outcome(HEARTBEATS_TASK, pen.write(vec![entry]).await);
         sleep(every).await;
     }
 }
@@ -130,15 +162,18 @@ pub struct Plan {
     pub topics: Vec<topics::PlannedTopic>,
     /// The groups that would get checkpoints.
     pub groups: Vec<String>,
-    /// The rules of access that the copies would get.
+    /// The ACLs that the copies would get.
     pub acl_count: usize,
+    /// `None` if the flow would copy no schemas. An error says why it could not copy them.
+    pub schemas: Result<Option<SchemaComparison>>,
 }
 
 /// Looks at both clusters, and changes nothing.
 ///
 /// # Errors
 /// A cluster cannot be reached, or does not tell.
-pub async fn plan(pair: &Pair) -> Result<Plan> {
+pub async fn plan(flow: &Flow) -> Result<Plan> {
+    let pair = &Pair::connect(flow).await?;
     let topics = topics::plan(pair).await?;
     let mut groups = match pair.rules.emit_checkpoints {
         Some(_every) => groups::read(&pair.source, &pair.rules.groups).await?,
@@ -153,9 +188,15 @@ pub async fn plan(pair: &Pair) -> Result<Plan> {
         Some(_every) => acls::of_copies(pair).await?.len(),
         None => 0,
     };
+    let schemas = if flow.syncs_schemas {
+        Box::pin(schema_sync::compare(pair)).await
+    } else {
+        Ok(None)
+    };
     Ok(Plan {
         topics,
         groups: groups.into_iter().map(|group| group.name).collect(),
         acl_count,
+        schemas,
     })
 }

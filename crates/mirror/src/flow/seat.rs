@@ -45,9 +45,10 @@ impl Seat {
     pub(crate) async fn take(&mut self, board: &Board) -> Result<()> {
         let mut is_told = false;
         loop {
+            let was_settled = self.is_settled();
             let other = match self.look().await {
                 Ok(true) => return Ok(()),
-                Ok(false) if self.member.as_ref().is_some_and(GroupConsumer::is_settled) => {
+                Ok(false) if !is_told && was_settled && self.is_held_by_other().await => {
                     "another mirror"
                 }
                 Ok(false) => continue,
@@ -58,9 +59,22 @@ impl Seat {
                 Err(error) => return Err(error),
             };
             if !std::mem::replace(&mut is_told, true) {
+                board.forget_failure(super::SUBJECT);
                 board.tell(format!("{other} runs this flow; standing by"));
             }
         }
+    }
+
+    fn is_settled(&self) -> bool {
+        self.member.as_ref().is_some_and(GroupConsumer::is_settled)
+    }
+
+    /// Asks the coordinator, because an empty assignment does not prove that another member exists: the consumer applies
+    /// an assignment only in its next poll, and gets none before it has the metadata of a new topic.
+    async fn is_held_by_other(&self) -> bool {
+        let described = self.side.admin.describe_groups(&[&self.group]).await;
+        let mut groups = described.into_iter().flat_map(|all| all.into_values());
+        groups.any(|group| group.is_ok_and(|group| group.members.len() > 1)) && self.is_settled()
     }
 
     /// Stays in the group until the turn is over. Cancel-safe.

@@ -16,6 +16,8 @@ use crate::{Error, Pair, Result, acls, groups, topics};
 
 /// After a kill, MirrorMaker 2 would copy the records of this long once more.
 const JOURNAL_EVERY: Duration = Duration::from_secs(1);
+/// A failed ACL sync is retried this soon, so that it does not stay in the status for a whole interval.
+const ACL_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a stop waits for the last positions to be written.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
 
@@ -99,9 +101,10 @@ async fn keep_journal(journal: Journal, board: Arc<Board>, copied: CancellationT
 async fn sync_acls(pair: Pair, board: Arc<Board>, every: Duration) {
     loop {
         let synced = async { acls::create(&pair.target, &acls::of_copies(&pair).await?).await };
-        if let Some(count @ 1..) = board.on_outcome("rules of access", synced.await) {
-            board.tell(format!("rules of access created: {count}"));
+        let created_count = board.on_outcome("ACLs", synced.await);
+        if let Some(count @ 1..) = created_count {
+            board.tell(format!("ACLs created: {count}"));
         }
-        sleep(every).await;
+        sleep(created_count.map_or(every.min(ACL_RETRY_INTERVAL), |_count| every)).await;
     }
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use client::{Address, Config, IsolationLevel, Security};
 use config::Properties;
+use types::SCHEMAS_TOPIC;
 
 use super::names::{Naming, Renamed};
 pub use super::reader::Wrong;
@@ -113,10 +114,20 @@ fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> 
     let group = reader.under(vec![format!("{target}.")]).text("group.id")?;
     own_topics.group = group.unwrap_or(own_topics.group);
     let levels = ["read_uncommitted", "read_committed"];
+    let naming = naming(&keys, [source, target])?;
+    let mut topics = choice(&keys, "topics", TOPICS_EXCLUDED)?;
+    // A file that excludes `_schemas` means to keep the registries apart.
+    let is_allowed = !topics.excluded.matches(SCHEMAS_TOPIC);
+    let syncs_schemas = keys.switch("sync.schemas.enabled", is_allowed)?;
+    if syncs_schemas && naming.remote(source, SCHEMAS_TOPIC) == SCHEMAS_TOPIC {
+        // A record-by-record copy would overwrite the target's own schemas.
+        let excluded = topics.excluded.with_name(SCHEMAS_TOPIC);
+        topics.excluded = excluded.map_err(|reason| Wrong::new("topics.exclude", reason))?;
+    }
     let rules = Rules {
         purpose: Purpose::Mirror,
-        naming: naming(&keys, [source, target])?,
-        topics: choice(&keys, "topics", TOPICS_EXCLUDED)?,
+        naming,
+        topics,
         groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
         configs_excluded: keys.patterns("config.properties.exclude", CONFIGS_EXCLUDED)?,
         copies_defaults: keys.either("use.defaults.from", ["target", "source"], false)?,
@@ -141,6 +152,7 @@ fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> 
         source: site(reader, source, &name)?,
         target: site(reader, target, &name)?,
         is_enabled: keys.switch("enabled", false)?,
+        syncs_schemas,
         rules: Arc::new(rules),
     })
 }

@@ -37,6 +37,8 @@ pub struct Flow {
     pub target: Site,
     /// `enabled`. Without it the flow only writes heartbeats.
     pub is_enabled: bool,
+    /// `sync.schemas.enabled`.
+    pub(crate) syncs_schemas: bool,
     pub(crate) rules: Arc<Rules>,
 }
 

@@ -33,6 +33,13 @@ impl Patterns {
         })
     }
 
+    /// These patterns, and one that matches exactly this name.
+    pub(super) fn with_name(&self, name: &str) -> Result<Self, String> {
+        let name = regex::escape(name);
+        let alternatives = self.0.iter().map(Regex::as_str).chain([name.as_str()]);
+        Self::any_of(&alternatives.collect::<Vec<_>>().join("|"))
+    }
+
     pub(crate) fn matches(&self, name: &str) -> bool {
         self.0.as_ref().is_some_and(|regex| regex.is_match(name))
     }

@@ -67,3 +67,30 @@ fn a_wrong_file_is_refused_with_the_key_and_the_cause() {
     }
     assert!(read(&format!("{both}\nA->B.topics=a.*\nB->A.topics=b.*")).is_ok());
 }
+
+#[test]
+fn schemas_are_synced_unless_excluded_and_never_also_copied_into_the_same_topic() {
+    let identity = "replication.policy.class=IdentityReplicationPolicy";
+    for (text, syncs_schemas, copies_topic) in [
+        (String::new(), true, true),
+        ("topics=orders".to_owned(), true, false),
+        ("topics.exclude=_.*".to_owned(), false, false),
+        (
+            "topics.exclude=_.*\nsync.schemas.enabled=true".to_owned(),
+            true,
+            false,
+        ),
+        (identity.to_owned(), true, false),
+        (
+            format!("{identity}\nA->B.sync.schemas.enabled=false"),
+            false,
+            true,
+        ),
+    ] {
+        let settings = read(&format!("A->B.enabled=true\n{text}")).unwrap();
+        let flow = &settings.flows[0];
+        let chosen = ["_schemas", "orders", "__internal"].map(|name| flow.rules.topics.has(name));
+        assert_eq!(flow.syncs_schemas, syncs_schemas, "{text}");
+        assert_eq!(chosen, [copies_topic, true, false], "{text}");
+    }
+}

@@ -295,22 +295,28 @@ async fn alter(
         altered.map_err(target.blame())
     };
     let is_done = changes.is_empty() || alter(&changes).await.is_ok();
+    let mut rejected = Vec::new();
     for change in &changes {
-        let altered = match is_done {
-            true => Ok(()),
-            false => match alter(std::slice::from_ref(change)).await {
-                Err(error) if !is_about_configs(&error) => return Err(error),
-                altered => altered,
-            },
-        };
-        let subject = format!("{} of {topic}", change.0);
-        if let (Some(()), AlterOp::Set(value)) = (board.on_outcome(&subject, altered), &change.1)
+        if !is_done && let Err(error) = alter(std::slice::from_ref(change)).await {
+            if !is_about_configs(&error) {
+                return Err(error);
+            }
+            rejected.push(format!("{}: {error}", change.0));
+        } else if let AlterOp::Set(value) = &change.1
             && let Some(entry) = entries.iter_mut().find(|it| it.name == change.0)
         {
             entry.value = Some(value.clone());
         }
     }
+    let failure = (!rejected.is_empty()).then(|| Error::State(rejected.join("; ")));
+    board.on_outcome(&config_task(topic), failure.map_or(Ok(()), Err));
     Ok(())
+}
+
+/// The subject under which rejected configs of a copy are reported. One subject covers all keys, so that the problem
+/// also ends when the source drops the key.
+fn config_task(remote: &str) -> String {
+    format!("configs of {remote}")
 }
 
 /// Keeps the routes up to date, for as long as it is polled.
@@ -360,7 +366,9 @@ async fn refresh(
             .is_ok()
     };
     let mut next = routes.borrow().clone();
-    next.retain(|name, _route| exists(name));
+    for (name, _route) in next.extract_if(.., |name, _route| !exists(name)) {
+        board.forget_failure(&config_task(&pair.remote_name(&name)));
+    }
     shapes.retain(|name, _shape| exists(name));
     let is_changed = |it: &&Listed| shapes.get(&it.source.name) != Some(&it.shape());
     let changed: Vec<Listed> = listed.iter().filter(is_changed).cloned().collect();

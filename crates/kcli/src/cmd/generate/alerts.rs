@@ -133,6 +133,12 @@ alerts! {
     TopicSilent info "5m"
         "sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@,topic!~\"|__.*\"}[10m])) == 0 and sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@}[1h])) > 0.1"
         "Topic {{ $labels.topic }} gets no records any more.";
+    MirrorNotRunning critical "5m"
+        "max by (job, flow) (raudal_mirror_active{@}) == 0"
+        "No broker runs the mirror flow {{ $labels.flow }}.";
+    MirrorFailing warning "5m"
+        "sum by (job, flow) (raudal_mirror_stalled_partitions{@} + raudal_mirror_problems{@}) > 0"
+        "The mirror flow {{ $labels.flow }} has {{ $value }} stalled partitions or failing tasks.";
     CertificateExpiring warning "0m"
         "raudal_certificate_expiry_timestamp_seconds{@} - time() < 14 * 86400"
         "The certificate of {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days.";

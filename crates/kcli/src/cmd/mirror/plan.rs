@@ -1,6 +1,6 @@
 //! `kcli mirror plan`.
 
-use mirror::Pair;
+use mirror::SchemaComparison;
 use mirror::topics::PlannedTopic;
 use serde_json::json;
 
@@ -8,9 +8,9 @@ use super::file::Flows;
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, Rows, Tone, fact};
+use crate::output::{Cell, Facts, Page, Report, Rows, Tone, fact};
 
-/// Shows what each flow would copy. Fails if a topic cannot be copied.
+/// Shows what each flow would copy. Fails if a topic or a schema cannot be copied.
 pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
     let settings = flows.read(context)?;
     for note in &settings.notes {
@@ -18,13 +18,24 @@ pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
     }
     let (mut all, mut page, mut is_possible) = (Vec::new(), Page::default(), true);
     for flow in flows.enabled(&settings)? {
-        let plan = mirror::flow::plan(&Pair::connect(flow).await?).await?;
-        is_possible &= plan.topics.iter().all(|topic| topic.obstacle.is_none());
+        let plan = mirror::flow::plan(flow).await?;
+        let (schemas, obstacles): (_, Vec<String>) = match &plan.schemas {
+            Ok(schemas) => {
+                let conflicts = schemas.iter().flat_map(|compared| &compared.conflicts);
+                let line = |(subject, why)| format!("subject {subject} cannot be copied: {why}");
+                (schemas.as_ref(), conflicts.map(line).collect())
+            }
+            Err(error) => (None, vec![format!("schemas cannot be copied: {error}")]),
+        };
+        is_possible &=
+            obstacles.is_empty() && plan.topics.iter().all(|topic| topic.obstacle.is_none());
         let rows = topic_rows();
-        let (json, shown) = Facts::default()
+        let facts = Facts::default()
             .with("flow", "flow", fact(flow.name()))
             .with("groups", "groups", fact(&plan.groups))
-            .with("rules of access", "acls", fact(plan.acl_count))
+            .with("ACLs", "acls", fact(plan.acl_count));
+        let facts = with_schemas(facts, schemas);
+        let (json, shown) = with_reasons(facts, "obstacle", "obstacles", &obstacles)
             .json_only("topics", fact(rows.objects(&plan.topics)))
             .into_parts();
         all.push(json);
@@ -35,6 +46,35 @@ pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
         true => Ok(()),
         false => Err(Failure::reported(Exit::Failed)),
     }
+}
+
+/// Adds the result of comparing the two schema registries.
+pub(super) fn with_schemas(facts: Facts, schemas: Option<&SchemaComparison>) -> Facts {
+    let value = schemas.map_or_else(
+        || fact(()),
+        |compared| {
+            let (count, missing) = (compared.version_count, compared.missing_count);
+            let conflicts = compared.conflicts.iter();
+            let conflicts: Vec<_> = conflicts
+                .map(|(subject, reason)| json!({"subject": subject, "reason": reason}))
+                .collect();
+            fact(json!({"versions": count, "missing": missing, "conflicts": conflicts}))
+                .shown(format!("versions: {count}; not in the target: {missing}"))
+        },
+    );
+    facts.with("schemas", "schemas", value)
+}
+
+/// Adds the reasons for a failure: one line each under `label`, and a JSON array under `key`.
+pub(super) fn with_reasons(
+    facts: Facts,
+    label: &'static str,
+    key: &str,
+    reasons: &[String],
+) -> Facts {
+    let add = |facts: Facts, reason| facts.shown_only(label, Cell::toned(reason, Tone::Bad));
+    let facts = reasons.iter().fold(facts, add);
+    facts.json_only(key, fact(reasons))
 }
 
 /// The table of topics that would be copied.

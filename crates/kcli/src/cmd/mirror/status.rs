@@ -4,21 +4,20 @@ use mirror::status::{PartitionStatus, Runner, Status, status};
 use serde_json::json;
 
 use super::file::Flows;
+use super::plan::{with_reasons, with_schemas};
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{Facts, Page, Report, Rows, Tone, fact};
 use crate::when;
 
-/// Shows each flow. The exit code says whether all of them run, with every partition.
+/// Shows each flow. Fails if one of them has a problem.
 pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
     let settings = flows.read(context)?;
     let (mut all, mut page, mut is_healthy) = (Vec::new(), Page::default(), true);
     for flow in flows.enabled(&settings)? {
         let status = status(flow).await?;
-        is_healthy &= status.runner.is_some()
-            && status.source_error.is_none()
-            && status.partitions.iter().all(|it| it.trouble.is_none());
+        is_healthy &= status.problems.is_empty();
         let rows = rows();
         let (json, shown) = facts(flow.name(), &status, context)
             .json_only("partitions", fact(rows.objects(&status.partitions)))
@@ -57,12 +56,14 @@ fn facts(name: String, status: &Status, context: &Context) -> Facts {
         .map(|(group, at_ms)| json!({"group": group, "time": when::display(*at_ms)}));
     let checkpoints =
         fact(times.collect::<Vec<_>>()).shown(newest.unwrap_or_else(|| "none".to_owned()));
-    Facts::default()
+    let facts = Facts::default()
         .with("flow", "flow", fact(name))
         .with("run by", "runBy", runner)
         .with("source", "sourceError", source)
         .with("lag", "lag", fact(lag))
-        .with("checkpoints", "checkpoints", checkpoints)
+        .with("checkpoints", "checkpoints", checkpoints);
+    let facts = with_schemas(facts, status.schemas.as_ref());
+    with_reasons(facts, "problem", "problems", &status.problems)
 }
 
 fn rows<'a>() -> Rows<'a, PartitionStatus> {

@@ -99,7 +99,7 @@ fn print_both(starts: &Found, ends: &Found, output: &Output) -> Result {
     let rows = rows()
         .number("START", "start", |(_, (start, _))| fact(start))
         .number("END", "end", |(_, (_, end))| fact(end))
-        .number("COUNT", "count", |(_, (start, end))| fact(end - start));
+        .number("COUNT", "count", |(_, (start, end))| fact(*end - *start));
     print(&rows, both.collect(), output)
 }
 

@@ -1,0 +1,194 @@
+//! What `kcli mirror status` and a broker's metrics report about a mirror, and how schemas reach the second cluster.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::mirror::{Running, produce, start, wait_for, write_file};
+
+/// Where `kcli dev` puts the first node's listeners, above its base port.
+const METRICS_PORT_OFFSET: u16 = 300;
+const REST_PORT_OFFSET: u16 = 351;
+
+/// The body of the response to a GET request.
+fn http_get(cluster: &Cluster, port_offset: u16, path: &str, accepted: &str) -> String {
+    let address = ("127.0.0.1", cluster.base_port() + port_offset);
+    let mut stream = TcpStream::connect(address).expect("the node listens");
+    let request = format!("GET {path} HTTP/1.0\r\nHost: localhost\r\nAccept: {accepted}\r\n\r\n");
+    stream.write_all(request.as_bytes()).expect("sent");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("a response");
+    let (_head, body) = response.split_once("\r\n\r\n").expect("a body");
+    body.to_owned()
+}
+
+/// Waits until the metrics `raudal_mirror_NAME` of the flow `A->B` have these values.
+#[track_caller]
+fn wait_for_metrics(cluster: &Cluster, expected: &[(&str, u32)]) {
+    wait_for(&format!("the metrics {expected:?}"), || {
+        let page = http_get(cluster, METRICS_PORT_OFFSET, "/metrics", "text/plain");
+        expected.iter().all(|(name, value)| {
+            page.contains(&format!("raudal_mirror_{name}{{flow=\"A->B\"}} {value}\n"))
+        })
+    });
+}
+
+/// Waits until `status` fails, and each of the texts is part of a problem of the flow `A->B`.
+#[track_caller]
+fn wait_for_problems(cluster: &Cluster, texts: &[&str]) {
+    wait_for(&format!("the problems {texts:?}"), || {
+        let status = cluster.kcli("mirror status mm2 --from A -o json");
+        let problems = status.json()[0]["problems"].to_string();
+        status.status == 10 && texts.iter().all(|text| problems.contains(text))
+    });
+}
+
+#[track_caller]
+fn wait_until_healthy(cluster: &Cluster) {
+    wait_for("a healthy status", || {
+        cluster.kcli("mirror status mm2").status == 0
+    });
+}
+
+pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &Path) {
+    let (source, target) = (Cluster::new(1), Cluster::new(1));
+    start(&source, binary, "");
+    let keys = "emit.heartbeats.enabled = false\ncheckpoints.topic.replication.factor = 2\n\
+                sync.topic.acls.interval.seconds = 1\nconfig.properties.exclude = max.*\n";
+    write_file(&source, &target, keys);
+    let options = format!(
+        "-c group.initial.rebalance.delay.ms=0 -c offsets.topic.num.partitions=1 -c raudal.mirror.file={}",
+        target.path("mm2").display()
+    );
+    let line = format!("{} {options}", target.start_line(binary));
+    target.kcli(&line).ok();
+
+    // Five faults at once. The target has no authorizer and only one broker, and the name `A.blocked` collides with
+    // `A_blocked`. No batch fits into `A.stalled`, and its maximum compaction lag is below the source's minimum.
+    target.kcli("topic create A_blocked -p 1").ok();
+    let line = "topic create A.stalled -p 1 -c max.message.bytes=10 -c max.compaction.lag.ms=1000";
+    target.kcli(line).ok();
+    for topic in ["blocked", "copied", "stalled"] {
+        source.kcli(&format!("topic create {topic} -p 1")).ok();
+        produce(&source, topic, 0..10).ok();
+    }
+    let line = "config set topic/stalled min.compaction.lag.ms=5000";
+    source.kcli(line).ok();
+    source.kcli("acl create ana read topic copied").ok();
+    wait_for_problems(
+        &target,
+        &[
+            "ACLs: B has no authorizer",
+            "checkpoints: B: ",
+            "configs of A.stalled: min.compaction.lag.ms: B: ",
+            "topics: B: ",
+            "blocked-0 and 1 more partitions are not being copied: A.blocked-0 does not exist in B",
+        ],
+    );
+    let failing = [
+        ("active", 1),
+        ("problems", 4),
+        ("stalled_partitions", 1),
+        ("records_total", 10),
+        ("lag_records", 20),
+    ];
+    wait_for_metrics(&target, &failing);
+
+    target.kcli("topic delete A_blocked --yes").ok();
+    let line = "config unset topic/A.stalled max.message.bytes";
+    target.kcli(line).ok();
+    target.kcli("topic create A.checkpoints.internal -p 1").ok();
+    let line = "config unset topic/stalled min.compaction.lag.ms";
+    source.kcli(line).ok();
+    source.kcli("acl delete ana --yes").ok();
+    wait_until_healthy(&target);
+    let healthy = [
+        ("problems", 0),
+        ("stalled_partitions", 0),
+        ("records_total", 30),
+        ("lag_records", 0),
+    ];
+    wait_for_metrics(&target, &healthy);
+
+    let read = |name| fs::read_to_string(target.path(name)).expect("a log");
+    assert!(!read("dev/node-1/server.log").contains("standing by"));
+    let log = fs::File::create(target.path("standby.log")).expect("created");
+    let standby = target.command("mirror run mm2").stderr(log).spawn();
+    let _standby = Running(standby.expect("kcli runs"));
+    wait_for("the second mirror to stand by", || {
+        read("standby.log").contains("another mirror runs this flow")
+    });
+}
+
+/// Registers an Avro record with one string field.
+fn register(cluster: &Cluster, subject: &str, field: &str) {
+    let fields = [json!({"name": field, "type": "string"})];
+    let schema = json!({"type": "record", "name": "R", "fields": fields});
+    fs::write(cluster.path("schema.avsc"), schema.to_string()).expect("written");
+    let line = format!("registry schema register {subject} schema.avsc");
+    cluster.kcli(&line).ok();
+}
+
+fn has_schema(cluster: &Cluster, id: u32, field: &str) -> bool {
+    let schema = cluster.kcli(&format!("registry schema get --id {id}"));
+    schema.stdout.contains(field)
+}
+
+pub(crate) fn schemas_keep_their_ids_and_never_replace_those_of_the_target(binary: &Path) {
+    let (source, target) = (Cluster::new(1), Cluster::new(1));
+    start(&source, binary, "--registry");
+    start(&target, binary, "--registry --rest-proxy");
+    write_file(&source, &target, "B->A.enabled = true\n");
+    register(&source, "rivers-value", "river");
+    register(&source, "cities-value", "city");
+    register(&target, "own-value", "local");
+    let line = "topic create cities -p 1 -c confluent.value.schema.validation=true";
+    source.kcli(line).ok();
+    // The magic byte, schema ID 2, and the string "Sevilla".
+    let record = json!({"value": "AAAAAAIOU2V2aWxsYQ==", "valueEncoding": "base64"});
+    fs::write(source.path("record"), record.to_string()).expect("written");
+    source.kcli("produce cities record --json-lines").ok();
+
+    let conflict = "ID 1 is a different schema in the target (version 1 of own-value)";
+    let plan = target.kcli("mirror plan mm2 --from A -o json").exits(1);
+    let conflicts = [json!({"subject": "rivers-value", "reason": conflict})];
+    let expected = json!({"versions": 2, "missing": 2, "conflicts": conflicts});
+    assert_eq!(plan.json()[0]["schemas"], expected);
+    wait_for_problems(&target, &["no process runs the flow", conflict]);
+
+    let _mirror = Running::start(&target, "mirror run mm2");
+    wait_for("the schema without a conflict", || {
+        has_schema(&target, 2, "city")
+    });
+    wait_for_problems(&target, &[conflict]);
+    assert!(has_schema(&target, 1, "local") && has_schema(&source, 1, "river"));
+
+    let delete = "registry subject delete own-value --yes";
+    target.kcli(delete).ok();
+    target.kcli(&format!("{delete} --permanent")).ok();
+    wait_until_healthy(&target);
+    assert!(has_schema(&target, 1, "river"));
+    register(&target, "lakes-value", "lake");
+    wait_for("the schema of the reverse flow", || {
+        has_schema(&source, 3, "lake")
+    });
+
+    wait_for("the record", || {
+        let read = target.kcli("consume A.cities --from-beginning -e -f %o");
+        read.stdout.starts_with('0')
+    });
+    source.kcli("dev kill 1").ok();
+    let path = "/topics/A.cities/partitions/0/records?offset=0";
+    let avro = "application/vnd.kafka.avro.v2+json";
+    let mut records = Value::Null;
+    wait_for("a response with the record", || {
+        let body = http_get(&target, REST_PORT_OFFSET, path, avro);
+        records = serde_json::from_str(&body).expect("JSON");
+        records != json!([])
+    });
+    assert_eq!(records[0]["value"], json!({"city": "Sevilla"}), "{records}");
+}

@@ -1,0 +1,121 @@
+//! The state of a flow in this process, for metrics and for the status record.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::sleep;
+
+use crate::board::Board;
+use crate::{Listener, Pair, status};
+
+const LAG_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A snapshot of a flow in this process.
+#[derive(Clone, Copy, Debug)]
+pub struct FlowMetrics {
+    /// Whether this process copies the flow.
+    pub is_active: bool,
+    /// Offsets that are not copied yet; `None` on standby, or if a source partition did not respond.
+    pub lag: Option<i64>,
+    /// Records that this process has copied since it started.
+    pub record_count: u64,
+    /// Partitions whose copying keeps failing.
+    pub stalled_count: usize,
+    /// Other tasks that keep failing.
+    pub problem_count: usize,
+}
+
+/// Observes one flow while this process gains and loses it.
+pub struct FlowMonitor {
+    pub(super) listener: Listener,
+    /// Holds the problems of connecting and of heartbeats, which outlast a turn.
+    pub(super) log: Board,
+    state: Mutex<MonitorState>,
+}
+
+#[derive(Default)]
+struct MonitorState {
+    /// `None` unless this process copies the flow.
+    active: Option<(Pair, Arc<Board>)>,
+    lag: Option<i64>,
+    /// Records of the turns that have ended.
+    earlier_record_count: u64,
+}
+
+impl FlowMonitor {
+    /// A monitor for a flow whose notes go to `listener`.
+    #[must_use]
+    pub fn new(listener: Listener) -> Self {
+        Self {
+            log: Board::new(Arc::clone(&listener)),
+            listener,
+            state: Mutex::default(),
+        }
+    }
+
+    /// The current values. Sends no request.
+    #[must_use]
+    pub fn metrics(&self) -> FlowMetrics {
+        let problem_count = self.problems().len();
+        let state = self.state.lock();
+        let board = state.active.as_ref().map(|(_, board)| &**board);
+        FlowMetrics {
+            is_active: board.is_some(),
+            lag: board.and(state.lag),
+            record_count: state.earlier_record_count + board.map_or(0, Board::record_count),
+            stalled_count: board.map_or(0, Board::stalled_count),
+            problem_count,
+        }
+    }
+
+    /// Keeps [`FlowMetrics::lag`] up to date for as long as it is polled.
+    pub async fn measure_lag(&self) -> Infallible {
+        loop {
+            let active = self.state.lock().active.clone();
+            let lag = match active {
+                Some((pair, board)) => Box::pin(lag(&pair, &board)).await,
+                None => None,
+            };
+            self.state.lock().lag = lag;
+            sleep(LAG_INTERVAL).await;
+        }
+    }
+
+    /// The last error of each task that keeps failing.
+    pub(super) fn problems(&self) -> BTreeMap<String, String> {
+        let mut problems = self.log.lasting_problems();
+        if let Some((_, board)) = &self.state.lock().active {
+            problems.extend(board.lasting_problems());
+        }
+        problems
+    }
+
+    pub(super) fn on_started(&self, pair: &Pair, board: &Arc<Board>) {
+        self.state.lock().active = Some((pair.clone(), Arc::clone(board)));
+    }
+
+    pub(super) fn on_stopped(&self) {
+        let mut state = self.state.lock();
+        if let Some((_, board)) = state.active.take() {
+            state.earlier_record_count += board.record_count();
+        }
+    }
+}
+
+impl fmt::Debug for FlowMonitor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("FlowMonitor").field(&self.metrics()).finish()
+    }
+}
+
+async fn lag(pair: &Pair, board: &Board) -> Option<i64> {
+    let partitions = status::source_partitions(pair).await.ok()?;
+    let lags = partitions
+        .iter()
+        .map(|source| source.lag(board.known_end(&source.partition)));
+    lags.sum()
+}
