@@ -87,6 +87,12 @@ impl Partition {
         })
     }
 
+    /// The current leader epoch, if this broker has led without a break since `led_since`.
+    pub(crate) fn coordinator_epoch(&self, led_since: LeaderEpoch) -> Option<LeaderEpoch> {
+        let state = self.state.lock();
+        (state.replica.leading()?.since() == led_since).then(|| state.replica.leader_epoch())
+    }
+
     /// The batch with that first sequence is not in the log yet: later ones must not overtake it.
     pub(crate) fn on_unverified(&self, producer: ProducerIdAndEpoch, base_sequence: i32) {
         let state = self.state.lock();

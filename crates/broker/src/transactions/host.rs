@@ -10,7 +10,7 @@ use coordinator::transaction::{Answer, Host, Markers, Transaction};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tracing::{info, warn};
-use types::{Offset, ProducerId};
+use types::{LeaderEpoch, Offset, ProducerId};
 
 use super::shards::Transactions;
 use crate::hosting::Hosted;
@@ -57,6 +57,12 @@ impl Host for Broker<'_> {
             .shards
             .broker
             .surely_leads(&self.hosted.partition)
+    }
+
+    fn leader_epoch(&mut self) -> LeaderEpoch {
+        let led_since = self.hosted.led_since;
+        let current = self.hosted.partition.coordinator_epoch(led_since);
+        current.unwrap_or(led_since)
     }
 
     fn append(&mut self, records: Vec<KeyAndValue>, now: Now) -> Option<Offset> {

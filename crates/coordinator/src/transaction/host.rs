@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use metadata::MetadataImage;
 use metadata::feature::TRANSACTION_VERSION;
-use types::{Offset, ProducerId};
+use types::{LeaderEpoch, Offset, ProducerId};
 
 use super::markers::Markers;
 use super::request::Answer;
@@ -54,6 +54,10 @@ pub trait Host {
 
     /// Whether no other broker can lead the partition by now without this one knowing.
     fn surely_leads(&mut self) -> bool;
+
+    /// The current leader epoch of the shard's partition, which markers carry as the coordinator epoch. Once the broker
+    /// has lost the leadership, it is the epoch in which the shard was created.
+    fn leader_epoch(&mut self) -> LeaderEpoch;
 
     /// Appends the records as one batch. Returns where it ends (exclusive), or `None` if nothing was appended.
     fn append(&mut self, records: Vec<KeyAndValue>, now: Now) -> Option<Offset>;

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use protocol::records::Marker;
-use types::{ErrorCode, NodeId, TopicPartition};
+use protocol::records::{EndTxnMarker, Marker, Outcome};
+use types::{ErrorCode, LeaderEpoch, NodeId, ProducerIdAndEpoch, TopicPartition};
 
-use super::state::TransactionalId;
+use super::state::{Protocol, Transaction, TransactionalId};
 
 /// Between two attempts for one transaction. A new leader is tried at once.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
@@ -30,7 +30,7 @@ pub struct Markers {
     pub marker: Marker,
     /// To which partitions, in order.
     pub partitions: Vec<TopicPartition>,
-    /// Tells this sending from all others of the same coordinator epoch.
+    /// Tells this sending from all others of the same shard.
     pub number: u64,
 }
 
@@ -45,7 +45,9 @@ pub(super) struct Deliveries {
 
 #[derive(Debug)]
 struct Delivery {
-    marker: Marker,
+    producer: ProducerIdAndEpoch,
+    outcome: Outcome,
+    protocol: Protocol,
     /// The partitions that lack it, and the sending that is under way to each.
     lacking: BTreeMap<TopicPartition, Option<Sent>>,
     retry_at: Option<Duration>,
@@ -73,14 +75,17 @@ impl Deliveries {
     }
 
     /// The transaction's outcome is committed. [`Deliveries::send`] follows.
-    pub(super) fn begin<'a>(
+    pub(super) fn begin(
         &mut self,
         id: &TransactionalId,
-        marker: Marker,
-        partitions: impl Iterator<Item = &'a TopicPartition>,
+        transaction: &Transaction,
+        outcome: Outcome,
     ) {
+        let partitions = transaction.partitions.iter();
         let delivery = Delivery {
-            marker,
+            producer: transaction.producer,
+            outcome,
+            protocol: transaction.protocol,
             lacking: partitions.map(|it| (it.clone(), None)).collect(),
             retry_at: None,
             pause: PAUSE_MIN,
@@ -89,11 +94,27 @@ impl Deliveries {
     }
 
     /// What has to be sent for the transaction now. A partition that was deleted needs no marker.
-    pub(super) fn send(&mut self, id: &TransactionalId, image: &MetadataImage) -> Vec<Markers> {
+    ///
+    /// Every attempt carries the current `coordinator_epoch`. A broker that catches up from a metadata snapshot can go
+    /// from leader to leader without seeing the coordinator in between, whose markers fence all earlier epochs.
+    pub(super) fn send(
+        &mut self,
+        id: &TransactionalId,
+        image: &MetadataImage,
+        coordinator_epoch: LeaderEpoch,
+    ) -> Vec<Markers> {
         let Some(delivery) = self.by_id.get_mut(id) else {
             return Vec::new();
         };
         delivery.retry_at = None;
+        let marker = Marker {
+            producer: delivery.producer,
+            end: EndTxnMarker {
+                outcome: delivery.outcome,
+                coordinator_epoch: coordinator_epoch.0,
+            },
+            bumps_epoch: delivery.protocol == Protocol::Second,
+        };
         let mut by_leader: BTreeMap<NodeId, Markers> = BTreeMap::new();
         delivery.lacking.retain(|partition, sent| {
             let topic = image.topic(&partition.topic);
@@ -107,7 +128,7 @@ impl Deliveries {
                     Markers {
                         id: Arc::clone(id),
                         leader,
-                        marker: delivery.marker,
+                        marker,
                         partitions: Vec::new(),
                         number: self.next_number - 1,
                     }

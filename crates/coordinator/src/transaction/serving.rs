@@ -13,8 +13,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::records::{EndTxnMarker, Marker};
-use types::{ErrorCode, LeaderEpoch, Offset};
+use types::{ErrorCode, Offset};
 
 use super::host::{Context, Host};
 use super::markers::{Deliveries, Markers};
@@ -43,7 +42,6 @@ pub(super) struct Unwritten;
 #[derive(Debug)]
 pub(super) struct Serving<C> {
     pub(super) table: Table,
-    coordinator_epoch: LeaderEpoch,
     /// Where the log ended when it was read, until the high watermark has got there.
     uncommitted_to: Option<Offset>,
     /// Decided, and not appended yet.
@@ -64,15 +62,9 @@ pub(super) struct Serving<C> {
 }
 
 impl<C> Serving<C> {
-    pub(super) fn new(
-        table: Table,
-        coordinator_epoch: LeaderEpoch,
-        end_offset: Offset,
-        deliveries: Deliveries,
-    ) -> Self {
+    pub(super) fn new(table: Table, end_offset: Offset, deliveries: Deliveries) -> Self {
         Self {
             table,
-            coordinator_epoch,
             uncommitted_to: Some(end_offset),
             batch: Vec::new(),
             batch_due: None,
@@ -285,9 +277,8 @@ impl<C> Serving<C> {
             let Some(transaction) = self.table.get(&id) else {
                 continue;
             };
-            if let Some(marker) = self.marker_of(transaction) {
-                self.deliveries
-                    .begin(&id, marker, transaction.partitions.iter());
+            if let Phase::Prepare(outcome) = transaction.phase {
+                self.deliveries.begin(&id, transaction, outcome);
                 self.deliver(host, at, &id);
             }
         }
@@ -304,27 +295,13 @@ impl<C> Serving<C> {
         self.prepared = prepared.into();
     }
 
-    fn marker_of(&self, transaction: &Transaction) -> Option<Marker> {
-        let Phase::Prepare(outcome) = transaction.phase else {
-            return None;
-        };
-        Some(Marker {
-            producer: transaction.producer,
-            end: EndTxnMarker {
-                outcome,
-                coordinator_epoch: self.coordinator_epoch.0,
-            },
-            bumps_epoch: transaction.protocol == Protocol::Second,
-        })
-    }
-
     fn deliver(
         &mut self,
         host: &mut impl Host<Client = C>,
         at: &Context<'_>,
         id: &TransactionalId,
     ) {
-        for markers in self.deliveries.send(id, at.image) {
+        for markers in self.deliveries.send(id, at.image, host.leader_epoch()) {
             host.send_markers(markers);
         }
         self.maybe_complete(host, at, id);

@@ -19,8 +19,8 @@ use crate::host::NAME_BYTES_MAX;
 /// After each event the host calls [`HostedShard::on_high_watermark`].
 #[derive(Debug)]
 pub struct HostedShard<C> {
-    /// The leader epoch since which the broker leads. Markers carry it, and partitions refuse those of older coordinators.
-    coordinator_epoch: LeaderEpoch,
+    /// The leader epoch since which the broker leads. Markers with a lower coordinator epoch are an earlier shard's.
+    led_since: LeaderEpoch,
     stage: Stage<C>,
 }
 
@@ -38,9 +38,9 @@ enum Stage<C> {
 impl<C> HostedShard<C> {
     /// The broker begins to lead the partition in that epoch, and to read its log.
     #[must_use]
-    pub const fn loading(coordinator_epoch: LeaderEpoch) -> Self {
+    pub const fn loading(led_since: LeaderEpoch) -> Self {
         Self {
-            coordinator_epoch,
+            led_since,
             stage: Stage::Loading { next_number: 0 },
         }
     }
@@ -49,7 +49,7 @@ impl<C> HostedShard<C> {
     pub fn on_loaded(&mut self, table: Table, end_offset: Offset) {
         if let Stage::Loading { next_number } = self.stage {
             let deliveries = Deliveries::new(next_number);
-            let serving = Serving::new(table, self.coordinator_epoch, end_offset, deliveries);
+            let serving = Serving::new(table, end_offset, deliveries);
             self.stage = Stage::Serving(Box::new(serving));
         }
     }
@@ -84,7 +84,7 @@ impl<C> HostedShard<C> {
         markers: &Markers,
         codes: &[ErrorCode],
     ) {
-        if markers.marker.end.coordinator_epoch == self.coordinator_epoch.0 {
+        if markers.marker.end.coordinator_epoch >= self.led_since.0 {
             self.step(host, at, |serving, host| {
                 serving.on_markers_written(host, at, markers, codes);
             });

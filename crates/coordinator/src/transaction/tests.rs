@@ -31,6 +31,7 @@ struct Broker {
     batch_count: usize,
     refusal: Option<Refusal>,
     is_cut_off: bool,
+    epoch: i32,
     appends_fail: bool,
     lacks_ids: bool,
     last_id: i64,
@@ -49,6 +50,10 @@ impl Host for Broker {
 
     fn surely_leads(&mut self) -> bool {
         !self.is_cut_off
+    }
+
+    fn leader_epoch(&mut self) -> LeaderEpoch {
+        LeaderEpoch(self.epoch)
     }
 
     fn append(&mut self, records: Vec<KeyAndValue>, _now: Now) -> Option<Offset> {
@@ -95,7 +100,6 @@ struct Scene {
     now: Duration,
     committed: Offset,
     due: Option<Duration>,
-    epoch: i32,
 }
 
 fn partition(index: i32, leader: Option<i32>) -> v1::Partition {
@@ -176,7 +180,6 @@ impl Scene {
             now: Duration::from_secs(1),
             committed: 0,
             due: None,
-            epoch: 0,
         };
         scene.load();
         scene
@@ -221,8 +224,8 @@ impl Scene {
     /// Another broker takes over, with all that is in the log.
     fn fail_over(&mut self) {
         self.visit(|shard, broker, _| shard.end(broker));
-        self.epoch += 1;
-        self.shard = HostedShard::loading(LeaderEpoch(self.epoch));
+        self.broker.epoch += 1;
+        self.shard = HostedShard::loading(LeaderEpoch(self.broker.epoch));
         self.broker.sent.clear();
         self.load();
     }

@@ -49,6 +49,15 @@ impl transaction::Host for Broker<'_> {
         self.world.has_lease(self.id)
     }
 
+    fn leader_epoch(&mut self) -> LeaderEpoch {
+        match self.world.replica(self.id, self.key) {
+            Some((replica, _)) if replica.led_since() == Some(self.led_since) => {
+                replica.state.leader_epoch()
+            }
+            _ => self.led_since,
+        }
+    }
+
     fn append(&mut self, records: Vec<(Bytes, Option<Bytes>)>, _now: Now) -> Option<Offset> {
         let (world, id, key) = (&mut *self.world, self.id, self.key);
         let batch = (world.clients.fresh_value(), records.as_slice().into());

@@ -97,6 +97,24 @@ fn the_next_coordinator_completes_what_was_prepared_once_it_is_committed() {
 }
 
 #[test]
+fn a_coordinator_that_skips_a_leader_epoch_sends_its_markers_with_the_current_one() {
+    let mut scene = Scene::open(2);
+    scene.ask(end(FIRST, Commit));
+    scene.commit_all();
+    // Another broker has written the markers in epoch 1. This one goes from epoch 0 to 2 without resigning.
+    scene.broker.epoch = 2;
+    for markers in std::mem::take(&mut scene.broker.sent) {
+        scene.answer_markers(&markers, ErrorCode::TransactionCoordinatorFenced);
+    }
+    scene.pass(5);
+    let resent = scene.settle();
+    let epochs = resent.iter().map(|sent| sent.marker.end.coordinator_epoch);
+    assert_eq!(Vec::from_iter(epochs), [2, 2]);
+    scene.pass(100);
+    assert_eq!(scene.logged().last(), Some(&"CompleteCommit"));
+}
+
+#[test]
 fn markers_follow_their_partition_and_only_the_newest_sending_counts() {
     let mut scene = Scene::open(2);
     scene.ask(end(FIRST, Abort));
