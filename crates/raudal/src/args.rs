@@ -140,7 +140,8 @@ pub(crate) struct Backup {
     #[command(flatten)]
     pub(crate) overrides: Overrides,
     /// Take what this controller has on its disk, for a cluster that has lost most of its controllers. The last changes
-    /// may be missing
+    /// may be missing: the backup is dated by the controller's last write. Of several backups, the one with the highest
+    /// metadata offset is the newest
     #[arg(long)]
     pub(crate) from_disk: bool,
     /// The new file; in a folder, the backup gets a name with the time

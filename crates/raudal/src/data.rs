@@ -429,6 +429,23 @@ pub(crate) fn mark_joining(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
     marked.map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
 }
 
+/// Notes this version in a metadata directory that no server has used, before a restore makes a quorum store there. A
+/// store without that note would pass for one of an earlier version.
+pub(crate) fn note_version(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failure> {
+    let path = &config.metadata_log_dir;
+    // In Kafka's directories the note would say that Raudal has run there.
+    let is_kafkas = has(path, KAFKA_METADATA, deps)? || has(path, KEPT_ASIDE, deps)?;
+    if is_kafkas || last_start(config, deps).is_some() {
+        return Ok(());
+    }
+    let start = LastStart {
+        version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+        disks: Vec::new(),
+    };
+    let written = start.write(path, &*deps.disk);
+    written.map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
+}
+
 /// Removes what an earlier formatting has left for the first start, durably.
 pub(crate) fn unmark(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
     let disk = &deps.disk;
@@ -551,7 +568,8 @@ fn initial_voters(metadata_path: &Path) -> Result<Option<Vec<InitialVoter>>, Fai
     }
 }
 
-async fn blocking<T: Send + 'static>(
+/// Runs work that waits for the disks on a thread of its own.
+pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
     let done = tokio::task::spawn_blocking(work).await;

@@ -93,14 +93,7 @@ impl Identities {
 
     /// Keeps Kafka and Raudal out until the locks are dropped.
     pub(super) fn lock(&self, deps: &LogDeps) -> Result<Vec<Box<dyn DiskLock>>, Failure> {
-        let lock = |(path, _): &(PathBuf, _)| {
-            let lock = deps.disk.lock(&path.join(LOCK));
-            lock.map_err(|error| match error.kind() {
-                ErrorKind::WouldBlock => in_use(path, "another process"),
-                _ => refused(path, &format!("it cannot be locked: {error}")),
-            })
-        };
-        self.all.iter().map(lock).collect()
+        self.all.iter().map(|(path, _)| lock(path, deps)).collect()
     }
 
     /// Looks for disks that the configuration leaves out, and for directories that are not this user's.
@@ -138,6 +131,15 @@ impl Identities {
             }
         }
     }
+}
+
+/// Keeps Kafka and Raudal out of the directory until the lock is dropped.
+pub(super) fn lock(path: &Path, deps: &LogDeps) -> Result<Box<dyn DiskLock>, Failure> {
+    let lock = deps.disk.lock(&path.join(LOCK));
+    lock.map_err(|error| match error.kind() {
+        ErrorKind::WouldBlock => in_use(path, "another process"),
+        _ => refused(path, &format!("it cannot be locked: {error}")),
+    })
 }
 
 fn identity(path: &Path, deps: &LogDeps) -> Result<Option<MetaProperties>, Failure> {
@@ -182,8 +184,9 @@ fn refuse_without_metadata(config: &ServerConfig, deps: &LogDeps) -> Result<(), 
         )
     } else if has(own, KEPT_ASIDE, deps)? {
         format!(
-            "it was adopted, and Kafka was started on it afterwards and has made a new {KAFKA_METADATA}; move that folder \
-             away"
+            "it was adopted, and Kafka was started on it afterwards and has made a new {KAFKA_METADATA}; disable Kafka's \
+             service, and move that folder away. Leave the folders named …-delete and …-stray where they are: they have \
+             the records, and the first start of this version of Raudal renames them back"
         )
     } else if has(own, LAST_START, deps)? {
         format!("Raudal has run here, so that {KAFKA_METADATA} is outdated; move that folder away")

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! check   identity ─▶ kraft ─▶ translate ─▶ logs, coordinators ─▶ report       changes no byte
-//! adopt   prepare the logs ─▶ make the quorum's store ─▶ rename Kafka's metadata log
+//! adopt   prepare the logs ─▶ keep Kafka out ─▶ make the quorum's store ─▶ rename Kafka's metadata log
 //! ```
 //!
 //! The rename decides. Before it no server starts on the directories, Kafka's metadata are untouched, and the command
@@ -12,10 +12,12 @@ mod coordinators;
 mod dynamic;
 mod findings;
 mod identity;
+mod kafka_guard;
 mod kraft;
 mod logs;
 mod progress;
 mod report;
+mod set_aside_logs;
 mod state;
 mod translate;
 mod voters;
@@ -28,10 +30,11 @@ use controller::{Adopted, Controller};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use storage::{LogDeps, MetaProperties};
+use tracing::warn;
 use types::{DirectoryId, SystemClock};
 
 use crate::args::Adopt;
-use crate::data::{KAFKA_METADATA, KEPT_ASIDE, QUORUM_DIR, mark_joining, unmark};
+use crate::data::{KAFKA_METADATA, KEPT_ASIDE, LAST_START, QUORUM_DIR, has, mark_joining, unmark};
 use crate::failure::Failure;
 use crate::format::{deps, random_uuid};
 use crate::output::say;
@@ -65,6 +68,9 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
     if identity::is_adopted(&config, &deps)? {
         // The run that has renamed it may have been killed before this.
         sync(&config.metadata_log_dir, &deps)?;
+        if !args.check {
+            kafka_guard::install(&config, &*deps.disk)?;
+        }
         say(&format!("{place} is adopted already"));
         return Ok(());
     }
@@ -86,11 +92,29 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
         ))
     })?;
     say(&format!(
-        "Node {} is adopted. Kafka's metadata log is kept in {place}/{KEPT_ASIDE}.\nWhen all nodes are adopted, start \
-         each one with: raudal {}",
+        "Node {} is adopted. Kafka's metadata log is kept in {place}/{KEPT_ASIDE}, and Kafka no longer starts \
+         here.\nWhen all nodes are adopted, start each one with: raudal {}",
         config.node_id,
         args.config.display()
     ));
+    Ok(())
+}
+
+/// Prepares an adopted node for a start of the server, and does nothing on other nodes. A node that Raudal 0.2.0 has
+/// adopted was not protected from Kafka. Blocks.
+pub(crate) fn before_start(config: &ServerConfig) -> Result<(), Failure> {
+    let deps = deps(Arc::new(SystemClock::new()));
+    // The start itself reports a directory that cannot be read.
+    if !identity::is_adopted(config, &deps).unwrap_or(false) {
+        return Ok(());
+    }
+    if config.roles.broker && !has(&config.metadata_log_dir, LAST_START, &deps)? {
+        set_aside_logs::recover(config, &deps)?;
+    }
+    // A node starts without a disk that has failed.
+    if let Err(failure) = kafka_guard::install(config, &*deps.disk) {
+        warn!("{failure}");
+    }
     Ok(())
 }
 
@@ -144,6 +168,7 @@ fn adopt(
         prepared.map_err(data)?;
     }
     identities.renew(deps).map_err(data)?;
+    kafka_guard::install(config, &*deps.disk)?;
     let path = &config.metadata_log_dir;
     if config.roles.controller {
         // What passwords are checked with is for the server alone, which runs as the same user.

@@ -30,6 +30,7 @@ pub(super) const BYTES_MAX: u64 = 1 << 30;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Contents {
     pub(crate) image: MetadataImage,
+    /// When the metadata were current. With `--from-disk`, the time of the controller's last write.
     pub(crate) taken_ms: TimestampMs,
 }
 

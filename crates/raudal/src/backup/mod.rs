@@ -22,6 +22,7 @@ use types::{Clock as _, NodeId, SystemClock, TimestampMs};
 
 use crate::args::Backup;
 use crate::between_nodes::Diallers;
+use crate::data::QUORUM_DIR;
 use crate::failure::Failure;
 use crate::output::say;
 use crate::quorum::first_image;
@@ -39,8 +40,17 @@ pub(crate) fn run(args: &Backup) -> Result<(), Failure> {
         Some(&args.config),
         &args.overrides.overrides,
     )?);
-    let taken_ms = SystemClock::new().wall_ms();
-    let path = path(&args.file, taken_ms)?;
+    let now_ms = SystemClock::new().wall_ms();
+    // A controller that was down has old metadata, which the present time would make look like the newest. The name has
+    // both times, so that it sorts by the metadata's age and differs from that of an earlier run.
+    let (taken_ms, stamp) = if args.from_disk {
+        let written_ms = last_write_ms(&config).map_or(now_ms, |ms| ms.min(now_ms));
+        let stamp = format!("{}-from-disk-{}", time(written_ms), time(now_ms));
+        (written_ms, stamp)
+    } else {
+        (now_ms, time(now_ms))
+    };
+    let path = path(&args.file, &stamp)?;
     let image = match args.from_disk || config.is_sole_voter() {
         true => own_image(&config)?,
         false => runtime()?.block_on(newest_image(&config))?,
@@ -50,21 +60,22 @@ pub(crate) fn run(args: &Backup) -> Result<(), Failure> {
             "the controllers have not founded the cluster yet; there is nothing to back up";
         return Err(Failure::Cluster(message.to_owned()));
     };
-    let topic_count = image.topic_count();
+    let (offset, topic_count) = (image.offset(), image.topic_count());
     let bytes = file::encode(&Contents { image, taken_ms });
     write(&path, &bytes)?;
     say(&format!(
-        "{}: the metadata of cluster {cluster_id}; topics: {topic_count}, bytes: {}",
+        "{}: the metadata of cluster {cluster_id}, as of {}; metadata offset: {offset}, topics: {topic_count}, bytes: {}",
         path.display(),
+        time(taken_ms),
         bytes.len()
     ));
     Ok(())
 }
 
 /// Where the backup goes: into a file of this name, which must not exist, or into a folder under a name of its own.
-fn path(given: &Path, taken_ms: TimestampMs) -> Result<PathBuf, Failure> {
+fn path(given: &Path, stamp: &str) -> Result<PathBuf, Failure> {
     let path = match given.is_dir() {
-        true => given.join(format!("raudal-{}.backup", time(taken_ms).replace(':', ""))),
+        true => given.join(format!("raudal-{}.backup", stamp.replace(':', ""))),
         false => given.to_owned(),
     };
     match path.try_exists() {
@@ -103,6 +114,16 @@ fn own_image(config: &ServerConfig) -> Result<MetadataImage, Failure> {
             config.metadata_log_dir.display()
         ))
     })
+}
+
+/// When this controller last wrote its metadata log or a snapshot. The vote does not count, since a controller without a
+/// quorum keeps changing it.
+fn last_write_ms(config: &ServerConfig) -> Option<TimestampMs> {
+    let store = config.metadata_log_dir.join(QUORUM_DIR).join("voter");
+    let files = RealDisk.list(&store).ok()?.into_iter();
+    let log = files.filter(|file| file.name == "log");
+    let snapshots = RealDisk.list(&store.join("snapshots")).unwrap_or_default();
+    log.chain(snapshots).map(|file| file.modified_ms).max()
 }
 
 /// All that is committed by now, from the controllers.

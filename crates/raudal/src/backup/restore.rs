@@ -24,7 +24,7 @@ use super::file::{self, Contents};
 use super::{client, runtime, time};
 use crate::args::Format;
 use crate::between_nodes::Diallers;
-use crate::data::{directories, mark_joining, unmark};
+use crate::data::{directories, mark_joining, note_version, unmark};
 use crate::failure::Failure;
 use crate::format::{deps, random_uuid};
 use crate::output::say;
@@ -71,11 +71,13 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     let place = config.metadata_log_dir.display();
     let node = config.node_id;
     if founds {
+        note_version(&config, &deps)?;
         Controller::found_anew(&config, directory_id, &contents.image, now_ms)
             .map_err(|error| Failure::Data(error.to_string()))?;
         say(&format!(
-            "{place}: node {node} founds cluster {cluster_id} anew, as of {}; topics: {}",
+            "{place}: node {node} founds cluster {cluster_id} anew, as of {}; metadata offset: {}, topics: {}",
             time(contents.taken_ms),
+            contents.image.offset(),
             contents.image.topic_count()
         ));
     } else {
@@ -150,8 +152,8 @@ fn check_directories(
         let store = config.metadata_log_dir.join("quorum");
         return refused(format!(
             "{} has metadata, which may be newer than the backup. If most of the controllers have theirs, start them \
-             instead. Else stop this node, take a backup of what it has (raudal backup --from-disk), and move that folder \
-             away",
+             instead. Else stop this node, take a backup of what it has (raudal backup --from-disk), move that folder \
+             away, and restore the backup with the highest metadata offset",
             store.display()
         ));
     }

@@ -159,3 +159,48 @@ fn what_must_not_be_restored_is_refused_and_nothing_changes() {
         said(&refused)
     );
 }
+
+#[test]
+fn a_backup_from_the_disk_has_the_time_of_the_last_write_and_tells_its_offset() {
+    const WRITTEN_MS: i64 = 1_700_000_000_000;
+    let (dir, file) = node();
+    let store = dir.path().join("data/quorum/voter");
+    let snapshots = fs::read_dir(store.join("snapshots")).into_iter().flatten();
+    let snapshots = snapshots.map(|entry| entry.expect("readable").path());
+    for path in snapshots.chain([store.join("log")]) {
+        let opened = RealDisk.open(&path).expect("is there");
+        opened.set_modified_ms(WRITTEN_MS).expect("set");
+    }
+    let output = run(
+        dir.path(),
+        &["backup", "-c", file, "--from-disk", "old.backup"],
+    );
+    assert!(output.status.success(), "{}", said(&output));
+    let bytes = fs::read(dir.path().join("old.backup")).expect("readable");
+    let text = String::from_utf8_lossy(&bytes);
+    let value = |key| {
+        text.lines()
+            .find_map(|line| line.strip_prefix(key))
+            .expect("in the head")
+    };
+    assert_eq!(value("taken.ms="), WRITTEN_MS.to_string());
+    let told = String::from_utf8_lossy(&output.stdout);
+    let expected = format!(
+        "as of 2023-11-14T22:13:20Z; metadata offset: {},",
+        value("metadata.offset=")
+    );
+    assert!(told.contains(&expected), "{told}");
+}
+
+#[test]
+fn a_node_restored_into_an_empty_folder_does_not_report_another_version() {
+    let (dir, file) = node();
+    fs::remove_dir_all(dir.path().join("data")).expect("is there");
+    let output = restore(dir.path(), file, "metadata.backup");
+    assert!(output.status.success(), "{}", said(&output));
+    let mut server = Server::start(dir.path(), &[file]);
+    server.signal("TERM");
+    server.wait_for("stopped");
+    let log = server.log.join("\n");
+    assert!(!log.contains("another version"), "{log}");
+}

@@ -17,7 +17,7 @@ use crate::log::EPOCHS_FILE;
 use crate::{Error, MetaProperties};
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
-const LOG_STARTS: &str = "log-start-offset-checkpoint";
+pub(super) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 
 /// A log directory as Kafka has left it.
 #[derive(Debug)]
@@ -145,6 +145,17 @@ impl KafkaDir {
     }
 }
 
+/// Makes the next start treat the directory as after a power loss, so that its replicas do not count as complete. Durable
+/// on return.
+///
+/// # Errors
+/// The disk's.
+pub fn mark_unclean(disk: &dyn Disk, path: &Path) -> io::Result<()> {
+    disk.remove(&path.join(clean_shutdown::NAME))?;
+    disk.remove(&path.join(boot_id::NAME))?;
+    disk.sync_dir(path)
+}
+
 /// The directory's identity if it was formatted for `ZooKeeper`, which a start does not read. `None` for any other file, and
 /// for one that cannot be read.
 #[must_use]
@@ -153,7 +164,7 @@ pub fn identity_of_version_0(disk: &dyn Disk, path: &Path) -> Option<MetaPropert
     MetaProperties::parse_version_0(&text).ok()
 }
 
-fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, Error> {
+pub(super) fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, Error> {
     match disk.read(path, SMALL_FILE_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -161,7 +172,10 @@ fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, Error> {
     }
 }
 
-fn read_offsets(disk: &dyn Disk, path: &Path) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+pub(super) fn read_offsets(
+    disk: &dyn Disk,
+    path: &Path,
+) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
     let Some(text) = read(disk, path)? else {
         return Ok(BTreeMap::new());
     };

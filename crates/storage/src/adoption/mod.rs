@@ -11,12 +11,14 @@
 mod batches;
 mod directory;
 mod ending;
+mod folder;
 mod rewrite;
 mod survey;
 
 pub use batches::{BatchFile, FoundBatch};
-pub use directory::{KafkaDir, identity_of_version_0};
+pub use directory::{KafkaDir, identity_of_version_0, mark_unclean};
 pub use ending::Ending;
+pub use folder::UnopenedLog;
 pub use survey::{LogSurvey, survey_log};
 
 #[cfg(test)]

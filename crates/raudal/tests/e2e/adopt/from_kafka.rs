@@ -56,6 +56,15 @@ impl Java {
         Self(started.expect("java starts"))
     }
 
+    /// The exit code, if the process ends by itself within two minutes.
+    fn exit_code(mut self) -> Option<i32> {
+        let status = (0..2400).find_map(|_| {
+            std::thread::park_timeout(Duration::from_millis(50));
+            self.0.try_wait().expect("a child")
+        });
+        status?.code()
+    }
+
     fn stop(mut self) {
         let pid = rustix::process::Pid::from_child(&self.0);
         rustix::process::kill_process(pid, rustix::process::Signal::TERM).expect("it runs");
@@ -186,6 +195,9 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
     };
     assert!(before.keys().any(has_snapshot));
     assert_says(&adopt(dir, &["--killed"]), 0, &["Node 1 is adopted"]);
+    let adopted = files(&dir.join("data"));
+    assert_eq!(Java::kafka(&target, dir).exit_code(), Some(1));
+    assert_eq!(files(&dir.join("data")), adopted, "Kafka has changed files");
 
     let server = Server::start(dir, &[config]);
     let mut expected: Vec<String> = kafkas.iter().map(|it| after_adoption(it)).collect();

@@ -10,11 +10,12 @@ use protocol::Message;
 use protocol::data::kraft_cluster::{ConfigRecord, FeatureLevelRecord};
 use protocol::data::kraft_topic::{PartitionRecord, TopicRecord};
 use protocol::records::{BatchBuilder, Compression};
+use storage::disk::{Disk as _, RealDisk};
 use tempfile::TempDir;
 use types::{LeaderEpoch, Uuid};
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
-use crate::support::{PATIENCE, Server, run, write};
+use crate::support::{self, PATIENCE, Server, run, write};
 
 const SEGMENT: &str = "00000000000000000000.log";
 const LONE: &str = "node.id=1\nlog.dirs=data\n";
@@ -296,4 +297,89 @@ fn a_node_that_is_only_a_broker_refuses_kafkas_directory_as_well() {
         &["raudal adopt"],
     );
     assert_eq!(files(dir.path()), before);
+}
+
+#[test]
+fn an_adopted_node_has_the_guards_against_kafka_and_gets_missing_ones_later() {
+    let config =
+        "node.id=1\nlog.dirs=logs,unused\nmetadata.log.dir=data\nlisteners=PLAINTEXT://127.0.0.1:0";
+    let dir = node(1, config, &[]);
+    let dir = dir.path();
+    put(dir, "bootstrap.checkpoint", "Kafka's");
+    put(
+        dir,
+        "../logs/meta.properties",
+        fs::read(dir.join("data/meta.properties")).expect("there"),
+    );
+    let text = |name| fs::read_to_string(dir.join("data").join(name)).expect("there");
+    let assert_guarded = || {
+        assert!(dir.join("logs/raudal.adopted").is_dir());
+        assert!(text("bootstrap.checkpoint").starts_with("Raudal has adopted"));
+        assert_eq!(text("kafka.bootstrap"), "Kafka's");
+    };
+    // Raudal 0.2.0 left an adopted node like this.
+    let remove_guards = || {
+        fs::remove_dir(dir.join("logs/raudal.adopted")).expect("there");
+        let (kept, own) = (
+            dir.join("data/kafka.bootstrap"),
+            dir.join("data/bootstrap.checkpoint"),
+        );
+        RealDisk.rename(&kept, &own).expect("kept");
+    };
+    for said in ["Node 1 is adopted", "adopted already"] {
+        assert_says(&adopt(dir, &[]), 0, &[said]);
+        assert_guarded();
+    }
+    remove_guards();
+    let before = files(dir);
+    assert_says(&adopt(dir, &["--check"]), 0, &["adopted already"]);
+    assert_eq!(files(dir), before);
+    assert_says(&adopt(dir, &[]), 0, &["adopted already"]);
+    assert_guarded();
+    remove_guards();
+    let _server = Server::start(dir, &["server.properties"]);
+    assert_guarded();
+}
+
+#[test]
+fn logs_that_kafka_has_set_aside_after_the_adoption_are_served() {
+    let config = format!("{LONE}listeners=PLAINTEXT://127.0.0.1:0");
+    let dir = node(1, &config, &[(1, &topic("t")), (1, &topic("early"))]);
+    let (dir, data) = (dir.path(), dir.path().join("data"));
+    let write_log = |folder: &str, id: u8, value: &str| {
+        let id = format!("version: 0\ntopic_id: {}", Uuid::from_bytes([id; 16]));
+        put(dir, &format!("{folder}/partition.metadata"), id);
+        put(
+            dir,
+            &format!("{folder}/{SEGMENT}"),
+            segment([(0, &value.into())]),
+        );
+    };
+    write_log("t-0", b't', "of t");
+    write_log("early-0", b'e', "of early");
+    assert_says(&adopt(dir, &["--killed"]), 0, &["Node 1 is adopted"]);
+
+    // Kafka starts with empty metadata, and a client has it create the topic `t` again.
+    for (name, suffix) in [("t-0", "delete"), ("early-0", "stray")] {
+        let set_aside = data.join(format!("{name}.{:032x}-{suffix}", 7));
+        RealDisk
+            .rename(&data.join(name), &set_aside)
+            .expect("there");
+    }
+    write_log("t-0", b'x', "of another t");
+    put(dir, "recovery-point-offset-checkpoint", "0\n0\n");
+    put(dir, &format!("__cluster_metadata-0/{SEGMENT}"), b"");
+    assert_says(&adopt(dir, &[]), 5, &["Leave the folders named"]);
+    fs::remove_dir_all(data.join("__cluster_metadata-0")).expect("there");
+
+    let server = Server::start(dir, &["server.properties"]);
+    let client = support::Client::connect(server.port());
+    for name in ["t", "early"] {
+        let has_leader = (0..1200).any(|_| {
+            std::thread::park_timeout(Duration::from_millis(50));
+            client.produce(name, &["next"]).is_ok()
+        });
+        assert!(has_leader, "{name}");
+        assert_eq!(client.fetch(name)[0], (0, format!("of {name}")));
+    }
 }
