@@ -1,5 +1,7 @@
 //! What kcli does without a cluster.
 
+mod export;
+
 use std::io::{Read as _, Write as _};
 use std::process::Stdio;
 

@@ -22,6 +22,18 @@ pub(super) struct Fetched {
     current: Option<(BatchHeader, RecordIter)>,
     aborted: AbortedFilter,
     is_done: bool,
+    /// What was skipped since the caller last took this count.
+    pub(super) skipped: SkippedAborts,
+}
+
+/// What a consumer has skipped because transactions were aborted.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SkippedAborts {
+    /// Records of aborted transactions. Only `read_committed` skips them.
+    pub record_count: u64,
+    /// Abort markers, of which an aborted transaction has one in each of its partitions.
+    pub marker_count: u64,
 }
 
 impl Fetched {
@@ -32,6 +44,7 @@ impl Fetched {
             current: None,
             aborted: AbortedFilter::new(answer.aborted),
             is_done: false,
+            skipped: SkippedAborts::default(),
         }
     }
 
@@ -96,6 +109,7 @@ impl Fetched {
             let is_committed = config.isolation_level == IsolationLevel::ReadCommitted;
             let is_hidden = is_committed && self.aborted.hides(&batch);
             if header.is_control() || is_hidden || header.next_offset() <= position.next_offset {
+                self.count_skipped(&batch, position.next_offset);
                 position.next_offset = position.next_offset.max(header.next_offset());
                 continue;
             }
@@ -106,6 +120,27 @@ impl Fetched {
         }
         Ok(false)
     }
+
+    /// Counts a skipped batch, as far as it lies at or after the offset `from`.
+    fn count_skipped(&mut self, batch: &Batch, from: Offset) {
+        let ahead = batch.header.next_offset().saturating_sub(from);
+        let count = u64::try_from(ahead.min(batch.header.record_count.into())).unwrap_or(0);
+        if !batch.header.is_control() {
+            self.skipped.record_count += count;
+        } else if is_abort_marker(batch) {
+            self.skipped.marker_count += count;
+        }
+    }
+}
+
+fn is_abort_marker(batch: &Batch) -> bool {
+    matches!(
+        batch.control_record(),
+        Ok(Some(ControlRecord::EndTxn(EndTxnMarker {
+            outcome: Outcome::Abort,
+            ..
+        })))
+    )
 }
 
 pub(super) fn damaged(
@@ -160,11 +195,7 @@ impl AbortedFilter {
             self.active.extend(transaction.map(|t| t.producer_id));
         }
         if header.is_control() {
-            let abort = Outcome::Abort;
-            let ends = batch.control_record().is_ok_and(|control| {
-                matches!(control, Some(ControlRecord::EndTxn(EndTxnMarker { outcome, .. })) if outcome == abort)
-            });
-            if ends {
+            if is_abort_marker(batch) {
                 self.active.remove(&header.producer_id.0);
             }
             return true;

@@ -31,6 +31,7 @@ use types::{Offset, TopicPartition, Uuid};
 use crate::client::Lane;
 use crate::{Client, ConsumerConfig, Error, Result};
 use events::Event;
+pub use fetched::SkippedAborts;
 pub use once::{FetchOutcome, FetchedBatch, Slice, SliceRequest};
 pub(crate) use position::Place;
 use position::Position;
@@ -169,6 +170,12 @@ impl Consumer {
     #[must_use]
     pub fn last_stable_offset(&self, partition: &TopicPartition) -> Option<Offset> {
         self.reading.positions.get(partition)?.last_stable_offset
+    }
+
+    /// The aborted records and abort markers that `poll` has skipped so far, in all partitions.
+    #[must_use]
+    pub const fn skipped_aborts(&self) -> SkippedAborts {
+        self.reading.skipped
     }
 
     /// The last error and for how long errors have occurred, if no fetch has succeeded since. The consumer keeps

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use types::TopicPartition;
 
-use super::fetched::Fetched;
+use super::fetched::{Fetched, SkippedAborts};
 use super::position::{Place, Position};
 use super::record::ConsumerRecord;
 use super::wire::PartitionAnswer;
@@ -22,6 +22,7 @@ pub(super) struct Reading {
     /// An error after records that must be returned first.
     failure: Option<(TopicPartition, Error)>,
     request_count: u64,
+    pub(super) skipped: SkippedAborts,
 }
 
 impl Reading {
@@ -95,7 +96,11 @@ impl Reading {
                 continue;
             };
             let room = config.poll_records_max - records.len();
-            if let Err(error) = front.take(&mut records, room, position, config) {
+            let taken = front.take(&mut records, room, position, config);
+            let skipped = std::mem::take(&mut front.skipped);
+            self.skipped.record_count += skipped.record_count;
+            self.skipped.marker_count += skipped.marker_count;
+            if let Err(error) = taken {
                 let (partition, place) = (front.partition.clone(), position.place());
                 self.assign(partition.clone(), place);
                 if records.is_empty() {

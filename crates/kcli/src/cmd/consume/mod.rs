@@ -4,6 +4,7 @@ mod args;
 mod bounds;
 mod deserializer;
 mod ending;
+mod export_summary;
 mod grep;
 mod group;
 mod held_back;

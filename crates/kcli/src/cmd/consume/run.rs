@@ -7,9 +7,10 @@ use client::{Admin, Consumer, IsolationLevel, OffsetSpec, Reset};
 use tokio::time::Instant;
 use types::TopicPartition;
 
-use super::args::Consume;
+use super::args::{Consume, Style};
 use super::bounds::Bounds;
 use super::ending::{End, POLL_WAIT, conclude, warn_about_trouble};
+use super::export_summary;
 use super::group;
 use super::held_back::HeldBack;
 use super::printer::Printer;
@@ -41,21 +42,24 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     if let Some(why) = start::not_written_yet(&parts) {
         context.remark(&why);
     }
-    let mut held_back = HeldBack::new(config.isolation_level);
-    if config.isolation_level == IsolationLevel::ReadCommitted && range.to == Some(Point::End) {
-        let any = IsolationLevel::ReadUncommitted;
+    let isolation_level = config.isolation_level;
+    let mut held_back = HeldBack::new(isolation_level);
+    let is_to_end = range.to == Some(Point::End);
+    let is_export =
+        is_to_end && matches!(style, Style::JsonLines) && consume.max_messages.is_none();
+    let mut unstable_count = 0;
+    if is_export || (is_to_end && isolation_level == IsolationLevel::ReadCommitted) {
+        let latest = |level| start::offsets(&admin, &partitions, OffsetSpec::Latest, level);
         // In this order, so that events which arrive in between do not look held back.
-        let ends = start::offsets(&admin, &partitions, OffsetSpec::Latest, any).await?;
-        let stables = start::offsets(
-            &admin,
-            &partitions,
-            OffsetSpec::Latest,
-            config.isolation_level,
-        )
-        .await?;
+        let ends = latest(IsolationLevel::ReadUncommitted).await?;
+        let stables = latest(IsolationLevel::ReadCommitted).await?;
         let all = stables
             .iter()
-            .map(|(key, it)| (key, Some(*it), ends.get(key).copied()));
+            .map(|(key, stable)| (key, Some(*stable), ends.get(key).copied()));
+        let unstable = all
+            .clone()
+            .filter_map(|(_, stable, end)| Some(end? - stable?));
+        unstable_count = unstable.filter(|count| *count > 0).sum();
         held_back.stops(all, context);
     }
     let mut consumer = Consumer::new(client, config);
@@ -74,6 +78,13 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     );
     let outcome = reading.await;
     let finished = printer.finish();
+    if is_export
+        && matches!(outcome, Ok(End::Done))
+        && let Some(remark) =
+            export_summary::remark(isolation_level, consumer.skipped_aborts(), unstable_count)
+    {
+        context.remark(&remark);
+    }
     conclude(outcome, finished, &printer, context)
 }
 

@@ -36,7 +36,8 @@ pub(crate) struct DumpLog {
     /// Kafka's --decode transactions
     #[arg(long, hide = true)]
     transaction_log_decoder: bool,
-    /// The records alone, one a line, as `kcli produce --json-lines` reads them
+    /// Export the committed records for `kcli produce --json-lines`. Leaves out and counts aborted, open and deleted
+    /// records. Prints nothing if a file is damaged
     #[arg(long, conflicts_with_all = ["records", "decode", "offsets_decoder", "transaction_log_decoder"])]
     events: bool,
     /// Compare checksums, and read every record even if it is not shown
@@ -60,7 +61,8 @@ enum Decode {
 /// Shows them.
 pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
     if dump.events {
-        return events::print(&dump.files);
+        let batches_max = dump.max_batches.unwrap_or(usize::MAX);
+        return events::print(&dump.files, batches_max, context);
     }
     if dump.files.iter().any(|path| dump_aborts::is_index(path)) {
         if !dump.files.iter().all(|path| dump_aborts::is_index(path)) {

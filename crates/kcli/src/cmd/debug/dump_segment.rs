@@ -9,6 +9,8 @@ use storage::disk::{Disk as _, DiskFile, RealDisk};
 
 /// The largest batch that is read. A larger size means a damaged header.
 const BATCH_BYTES_MAX: usize = 1 << 30;
+/// How much of the unused space is checked at a time.
+const ZEROS_READ_BYTES: u64 = 1 << 20;
 
 /// The trouble with what follows the last batch of a broker that was killed.
 pub(super) const UNUSED: &str = "zeros: space set aside by a broker that did not stop cleanly";
@@ -31,7 +33,7 @@ pub(super) struct Placed {
 
 impl Segment {
     pub(super) fn open(path: &Path) -> std::io::Result<Self> {
-        let file = RealDisk.open(path)?;
+        let file = RealDisk.open_to_read(path)?;
         Ok(Self {
             path: path.to_owned(),
             size_bytes: file.len()?,
@@ -55,6 +57,19 @@ impl Segment {
         }
         let at = |reason| format!("{}: at byte {position}: {reason}", self.path.display());
         Some(read.map(|batch| Placed { position, batch }).map_err(at))
+    }
+
+    /// Whether the file has only zeros from this position to its end.
+    pub(super) fn is_unused_from(&mut self, position: u64) -> Result<bool, String> {
+        self.position = position;
+        while self.position < self.size_bytes {
+            let bytes = self.read((self.size_bytes - self.position).min(ZEROS_READ_BYTES))?;
+            if bytes.iter().any(|byte| *byte != 0) {
+                return Ok(false);
+            }
+            self.position += bytes.len() as u64;
+        }
+        Ok(true)
     }
 
     fn read_batch(&self, left: u64) -> Result<Batch, String> {

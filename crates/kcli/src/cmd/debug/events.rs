@@ -1,55 +1,99 @@
-//! `kcli debug dump-log --events`: the records of segment files in the form in which they can be produced again. So
-//! records come back whose partition the cluster does not know any more.
+//! `kcli debug dump-log --events`: exports the committed records of segment files for `kcli produce --json-lines`. This
+//! recovers the records of a partition that the cluster no longer knows.
+//!
+//! The output often goes straight into a producer, so a first pass verifies all files before the second prints anything.
 
-use std::io::{BufWriter, Write as _};
-use std::path::{Path, PathBuf};
+use std::io::{BufWriter, Write};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use client::consumer::ConsumerRecord;
-use protocol::records::{Batch, Record, TimestampType};
+use protocol::records::{Batch, Outcome, Record, TimestampType};
+use storage::adoption::UnopenedLog;
 use types::TopicPartition;
 
 use super::dump_log::read_records;
-use super::dump_segment::{Segment, UNUSED};
+use super::export_check::{CheckedSegment, check, is_in_transaction};
+use super::export_files::logs_of;
+use super::transaction_outcomes::TransactionOutcomes;
 use crate::cmd::consume::json_record;
-use crate::failure::{Failure, Result};
+use crate::context::Context;
+use crate::failure::Result;
 use crate::output::closed_pipe;
 
-/// Prints all records of the files, in their order.
-pub(super) fn print(files: &[PathBuf]) -> Result {
+/// How many records were exported, and how many were left out for each reason.
+#[derive(Debug, Default)]
+struct ExportCounts {
+    exported: u64,
+    aborted: u64,
+    open: u64,
+    deleted: u64,
+}
+
+/// Prints the committed records in the first `batches_max` batches of each file, each partition in offset order.
+pub(super) fn print(files: &[PathBuf], batches_max: usize, context: &Context) -> Result {
+    let logs = logs_of(files)?;
+    let mut outcomes = TransactionOutcomes::default();
+    let checked = logs
+        .iter()
+        .map(|log| check(log, batches_max, &mut outcomes));
+    let checked: Vec<Vec<CheckedSegment>> = checked
+        .collect::<Result<_>>()
+        .map_err(|failure| failure.hint("nothing was exported"))?;
     let mut lines = BufWriter::new(std::io::stdout().lock());
-    for path in files {
-        let failed = |why: String| Failure::failed(format!("{}: {why}", path.display()));
-        let partition = partition_of(path);
-        let mut segment = Segment::open(path).map_err(|error| failed(error.to_string()))?;
-        while let Some(placed) = segment.next_batch() {
-            let batch = match placed {
-                Ok(placed) => placed.batch,
-                Err(trouble) if trouble.ends_with(UNUSED) => break,
-                // What is left must not be taken for all.
-                Err(trouble) => return Err(Failure::failed(trouble)),
-            };
-            batch
-                .check_crc()
-                .map_err(|error| failed(error.to_string()))?;
-            if batch.header.is_control() {
-                continue;
-            }
-            for record in read_records(&batch).map_err(&failed)? {
-                let json = json_record::json(&event(&partition, &batch, record));
-                writeln!(lines, "{json}").map_err(|error| closed_pipe(&error))?;
+    let mut counts = ExportCounts::default();
+    for (log, segments) in logs.iter().zip(checked) {
+        for segment in &segments {
+            print_segment(&log.folder, segment, &mut outcomes, &mut counts, &mut lines)?;
+        }
+    }
+    lines.flush().map_err(|error| closed_pipe(&error))?;
+    context.remark(&format!(
+        "records exported: {}; left out: {} of aborted transactions, {} of open transactions, {} below the log start offset",
+        counts.exported, counts.aborted, counts.open, counts.deleted
+    ));
+    Ok(())
+}
+
+fn print_segment(
+    folder: &UnopenedLog,
+    checked: &CheckedSegment,
+    outcomes: &mut TransactionOutcomes,
+    counts: &mut ExportCounts,
+    lines: &mut impl Write,
+) -> Result {
+    let partition = folder.partition.clone();
+    let partition = partition.unwrap_or_else(|| TopicPartition::new("", 0));
+    let mut segment = checked.reopen()?;
+    for _ in 0..checked.batch_count {
+        let placed = segment.next_batch().and_then(Result::ok);
+        let batch = placed.map(|placed| placed.batch);
+        let batch = batch.filter(|batch| batch.check_crc().is_ok());
+        let batch = batch.ok_or_else(|| checked.changed())?;
+        if batch.header.is_control() {
+            continue;
+        }
+        let outcome = if is_in_transaction(&batch) {
+            outcomes.next_outcome()?
+        } else {
+            Some(Outcome::Commit)
+        };
+        let log_start_offset = folder.log_start_offset(batch.header.partition_leader_epoch);
+        for record in read_records(&batch).map_err(|_reason| checked.changed())? {
+            let record = event(&partition, &batch, record);
+            match outcome {
+                _ if record.offset < log_start_offset => counts.deleted += 1,
+                None => counts.open += 1,
+                Some(Outcome::Abort) => counts.aborted += 1,
+                Some(Outcome::Commit) => {
+                    counts.exported += 1;
+                    let json = json_record::json(&record);
+                    writeln!(lines, "{json}").map_err(|error| closed_pipe(&error))?;
+                }
             }
         }
     }
-    lines.flush().map_err(|error| closed_pipe(&error))
-}
-
-/// The partition whose folder the file is in, also one that was set aside: `cities-0-stray`.
-fn partition_of(path: &Path) -> TopicPartition {
-    let folder = path.parent().and_then(Path::file_name).unwrap_or_default();
-    let folder = folder.to_string_lossy();
-    let name = folder.strip_suffix("-stray").unwrap_or(&folder);
-    TopicPartition::from_dir_name(name).unwrap_or_else(|| TopicPartition::new("", 0))
+    Ok(())
 }
 
 fn event(partition: &TopicPartition, batch: &Batch, record: Record) -> ConsumerRecord {
@@ -66,21 +110,5 @@ fn event(partition: &TopicPartition, batch: &Batch, record: Record) -> ConsumerR
         headers: record.headers,
         producer_id: header.producer_id.0,
         producer_epoch: header.producer_epoch.0,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_partition_is_read_from_its_folder_even_if_that_was_set_aside() {
-        for folder in ["a.b-c-7", "a.b-c-7-stray"] {
-            let path = Path::new("/data")
-                .join(folder)
-                .join("00000000000000000000.log");
-            assert_eq!(partition_of(&path), TopicPartition::new("a.b-c", 7));
-        }
-        assert_eq!(partition_of(Path::new("x.log")).partition, 0);
     }
 }

@@ -7,7 +7,10 @@ mod dump_log;
 mod dump_segment;
 mod error;
 mod events;
+mod export_check;
+mod export_files;
 mod listeners;
+mod transaction_outcomes;
 
 use clap::Subcommand;
 

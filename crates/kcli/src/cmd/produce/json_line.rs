@@ -31,6 +31,18 @@ const FIELDS: [&str; 9] = [
 ];
 const HEADER_FIELDS: [&str; 3] = ["key", "value", "valueEncoding"];
 
+/// The flags with which the console's export marks a record that it does not have whole.
+const INCOMPLETE: [(&str, &str); 5] = [
+    ("keyIsCut", "the key is truncated"),
+    ("valueIsCut", "the value is truncated"),
+    ("headersAreCut", "headers are missing"),
+    ("keyIsDecoded", "the key is not the stored bytes"),
+    ("valueIsDecoded", "the value is not the stored bytes"),
+];
+
+const EXPORT_WHOLE: &str = "export whole records with: kcli consume TOPIC --from-beginning --exit-at-end \
+                            --isolation-level read_committed -o jsonl";
+
 const AS_IT_IS: &str = "if each line is an event as it stands, leave --json-lines out";
 
 const OF_KCAT: &str = "give its lines our names: jq -c '{key, value: .payload, timestamp: .ts}' FILE | kcli produce TOPIC --json-lines";
@@ -80,6 +92,7 @@ pub(crate) fn parse(line: &[u8]) -> Result<Parsed> {
     let fields: Fields<'_> = serde_json::from_str(json.get())
         .map_err(|_error| Failure::failed("no JSON object").hint(AS_IT_IS))?;
     check_names(&fields)?;
+    check_whole(&fields)?;
     fields_of(&fields).map_err(Failure::failed)
 }
 
@@ -113,6 +126,27 @@ fn check_names(fields: &Fields<'_>) -> Result {
         true => failure,
         false => failure.hint(AS_IT_IS),
     })
+}
+
+/// Refuses a record of which the line has only a part.
+fn check_whole(fields: &Fields<'_>) -> Result {
+    let list = fields.get("headers").map(RawValue::get);
+    let list = list.and_then(|text| serde_json::from_str::<Vec<Fields<'_>>>(text).ok());
+    let of_header = || list.iter().flatten().find_map(incompleteness);
+    let reason = incompleteness(fields).or_else(|| Some(format!("headers: {}", of_header()?)));
+    reason.map_or(Ok(()), |reason| {
+        Err(Failure::failed(reason).hint(EXPORT_WHOLE))
+    })
+}
+
+fn incompleteness(fields: &Fields<'_>) -> Option<String> {
+    let is_set = |flag| {
+        fields
+            .get(flag)
+            .is_some_and(|value| !matches!(value.get(), "false" | "null"))
+    };
+    let (flag, meaning) = INCOMPLETE.into_iter().find(|(flag, _)| is_set(*flag))?;
+    Some(format!("{meaning} ({flag})"))
 }
 
 /// A field whose name looks like a mistyped known one, and the known name.

@@ -52,6 +52,31 @@ pub(crate) fn a_file_with_a_mistake_is_refused_before_anything_is_written(cluste
             "no partition 7: it has 1",
         ),
         (
+            "input-whole --json-lines",
+            "{\"value\":1,\"valueIsCut\":false}\n{\"value\":\"a\",\"valueIsCut\":true}\n",
+            "line 2: the value is truncated",
+        ),
+        (
+            "input-whole --json-lines",
+            "{\"key\":\"a\",\"keyIsCut\":true,\"value\":null}\n",
+            "the key is truncated",
+        ),
+        (
+            "input-whole --json-lines",
+            "{\"value\":1,\"headers\":[{\"key\":\"h\",\"value\":\"a\",\"valueIsCut\":true}]}\n",
+            "headers: the value is truncated",
+        ),
+        (
+            "input-whole --json-lines",
+            "{\"value\":1,\"headers\":[],\"headersAreCut\":true}\n",
+            "headers are missing",
+        ),
+        (
+            "input-whole --json-lines",
+            "{\"value\":\"{}\",\"valueIsDecoded\":true}\n",
+            "the value is not the stored bytes",
+        ),
+        (
             "input-whole -X max.request.size=1000",
             &format!("small\n{}\n", "x".repeat(2000)),
             "line 2: a record of",

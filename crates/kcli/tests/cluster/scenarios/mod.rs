@@ -182,6 +182,7 @@ scenarios! {
     }
     transactions::{
         a_transaction_shows_all_its_events_or_none,
+        an_export_says_what_it_does_with_aborted_and_open_transactions,
         a_long_input_is_committed_in_parts,
         ctrl_c_and_the_timeout_abort,
         an_open_transaction_is_shown_and_aborted_by_its_id,

@@ -100,6 +100,26 @@ pub(crate) fn a_transaction_shows_all_its_events_or_none(cluster: &Cluster) {
     write(cluster, "txn-all --transaction --acks 1", "f\n").fails(2);
 }
 
+pub(crate) fn an_export_says_what_it_does_with_aborted_and_open_transactions(cluster: &Cluster) {
+    create(cluster, "txn-export", 1);
+    let line = "consume txn-export --from-beginning --exit-at-end -o jsonl";
+    write(cluster, "txn-export --transaction", "Lima\n").ok();
+    assert_eq!(committed(cluster, "txn-export"), "Lima\n");
+    assert!(!run(cluster, line).stderr.contains("transactions"));
+    write(cluster, "txn-export --abort", "Atlantis\nMu\n").ok();
+    assert_eq!(committed(cluster, "txn-export"), "Lima\n");
+    let all = run(cluster, line);
+    assert!(all.stderr.contains(&format!("add {COMMITTED}")), "{all:?}");
+    assert_eq!(all.ok().lines().count(), 3);
+
+    let child = writing(cluster, "txn-export", "--transaction");
+    let export = run(cluster, &format!("{line} {COMMITTED}"));
+    let counts = "left out: 2 of aborted transactions, and up to 1 in or after open";
+    assert!(export.stderr.contains(counts), "{export:?}");
+    assert_eq!(export.ok().lines().count(), 1);
+    assert_eq!(ended(child).0, Some(0));
+}
+
 pub(crate) fn a_long_input_is_committed_in_parts(cluster: &Cluster) {
     create(cluster, "txn-parts", 1);
     let input = "k:1\nk:2\nk:3\nk:4\nk:5\nno key\n";
