@@ -79,3 +79,29 @@ test('JSON lines are what kcli prints', () => {
     },
   ]);
 });
+
+const exported = (one: KafkaRecord) => JSON.parse(toJsonLines('t', [one]));
+
+test('numbers and values with a schema id are exported as their stored bytes', () => {
+  const cases: [Partial<Field>, string][] = [
+    [{ kind: 'number', text: '17', sizeBytes: 4 }, '\0\0\0\x11'],
+    [{ kind: 'number', text: '9007199254740993', sizeBytes: 8 }, '\0\x20\0\0\0\0\0\x01'],
+    [{ kind: 'binary', text: 'ff02', schemaId: 258 }, '\0\0\0\x01\x02\xff\x02'],
+    [{ kind: 'json', text: '"ñ"', schemaId: 7 }, '\0\0\0\0\x07"\xc3\xb1"'],
+  ];
+  for (const [field, bytes] of cases) {
+    const line = exported(record(null, { ...text(''), ...field }));
+    expect([atob(line.value), line.valueEncoding]).toEqual([bytes, 'base64']);
+  }
+});
+
+test('a record that is not whole is marked', () => {
+  const cut = { ...text('a'), isCut: true };
+  const decoded: Field = { ...text('{}'), kind: 'decoded' };
+  expect(exported({ ...record(decoded, cut, [{ name: 'h', value: cut }]), headerCount: 2 })).toMatchObject({
+    keyIsDecoded: true,
+    valueIsCut: true,
+    headers: [{ valueIsCut: true }],
+    headersAreCut: true,
+  });
+});

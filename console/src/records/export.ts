@@ -1,6 +1,6 @@
 import type { KafkaRecord, RecordField } from '../api/types.ts';
 import { iso } from '../lib/format.ts';
-import { bytesOfHex } from './hex.ts';
+import { bytesOfHex, hexOfBytes } from './hex.ts';
 
 /** One record a line, with the fields that `kcli consume -o jsonl` prints. */
 export function toJsonLines(topic: string, records: KafkaRecord[]): string {
@@ -17,17 +17,35 @@ function jsonRecord(topic: string, record: KafkaRecord): Record<string, unknown>
     ...jsonField('key', record.key),
     ...jsonField('value', record.value),
     headers: headers.map(header => ({ key: header.name, ...jsonField('value', header.value) })),
+    ...(record.headerCount > headers.length ? { headersAreCut: true } : {}),
   };
 }
 
+/** `kcli produce` refuses a field that is marked as cut or decoded. */
 function jsonField(name: string, field: RecordField | null): Record<string, unknown> {
-  const cut = field?.isCut ? { [`${name}IsCut`]: true } : {};
-  if (field?.kind !== 'binary') return { [name]: field ? field.text : null, ...cut };
-  return { [name]: base64(field.text), [`${name}Encoding`]: 'base64', ...cut };
+  if (!field) return { [name]: null };
+  const marks = {
+    ...(field.isCut ? { [`${name}IsCut`]: true } : {}),
+    ...(field.kind === 'decoded' ? { [`${name}IsDecoded`]: true } : {}),
+  };
+  const bytes = storedBytes(field);
+  if (!bytes) return { [name]: field.text, ...marks };
+  return { [name]: base64(bytes), [`${name}Encoding`]: 'base64', ...marks };
 }
 
-function base64(hex: string): string {
-  const bytes = bytesOfHex(hex) ?? new Uint8Array();
+/** The bytes of a field whose text is not what is stored: hex digits, a number, or the payload after a schema id. */
+function storedBytes({ kind, text, schemaId, sizeBytes }: RecordField): Uint8Array | null {
+  if (kind === 'number') return bytesOfHex(hexDigits(BigInt(text), sizeBytes));
+  if (kind !== 'binary' && schemaId === null) return null;
+  const payload = kind === 'binary' ? text : hexOfBytes(new TextEncoder().encode(text));
+  return bytesOfHex(schemaId === null ? payload : `00${hexDigits(BigInt(schemaId), 4)}${payload}`);
+}
+
+function hexDigits(number: bigint, byteCount: number): string {
+  return number.toString(16).padStart(byteCount * 2, '0');
+}
+
+function base64(bytes: Uint8Array): string {
   let binary = '';
   for (let at = 0; at < bytes.length; at += 8192)
     binary += String.fromCharCode(...bytes.subarray(at, at + 8192));
