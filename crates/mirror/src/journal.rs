@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::Record;
-use client::{IsolationLevel, Producer, ProducerConfig};
+use client::{IsolationLevel, ProducerConfig};
 use types::{TimestampMs, TopicPartition};
 
 use crate::anchors::Anchors;
 use crate::board::Board;
+use crate::cluster_client::{self, Producer};
 use crate::formats::{Checkpoint, Entry, OffsetSync, Position};
 use crate::pair::partitions_of;
 use crate::records::Item;
@@ -150,7 +151,7 @@ impl Pen {
             block_max: WRITE_WITHIN,
             ..ProducerConfig::default()
         };
-        let producer = Producer::new(side.client().clone(), config);
+        let producer = cluster_client::producer(side.client(), config);
         Ok(Self {
             side: side.clone(),
             topic: topic.into(),

@@ -16,6 +16,7 @@
 mod acls;
 mod anchors;
 mod board;
+mod cluster_client;
 mod compare;
 mod copy;
 mod error;
@@ -30,6 +31,8 @@ mod pair;
 mod records;
 mod schema_sync;
 pub mod settings;
+#[cfg(test)]
+mod simulation;
 pub mod status;
 mod stretch;
 #[cfg(test)]

@@ -5,9 +5,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use client::metadata::Topic;
-use client::{Admin, Client, IsolationLevel, OffsetSpec};
+use client::{IsolationLevel, OffsetSpec};
 use types::{ErrorCode, Offset, TopicPartition};
 
+use crate::cluster_client::{Admin, Client};
 use crate::settings::{Flow, Rules, Site};
 use crate::{Error, Result};
 
@@ -30,8 +31,8 @@ impl Side {
         Ok(Self::new(&site.alias, client))
     }
 
-    pub(crate) fn new(alias: &str, client: Client) -> Self {
-        let (alias, admin) = (alias.into(), Admin::new(client));
+    pub(crate) fn new(alias: &str, client: impl Into<Client>) -> Self {
+        let (alias, admin) = (alias.into(), Admin::new(client.into()));
         Self { alias, admin }
     }
 

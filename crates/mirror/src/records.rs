@@ -16,12 +16,6 @@ pub(crate) trait Batches: Send {
     fn next_batch(&mut self) -> impl Future<Output = Result<Option<Batch>>> + Send;
 }
 
-impl Batches for std::vec::IntoIter<Batch> {
-    async fn next_batch(&mut self) -> Result<Option<Batch>> {
-        Ok(self.next())
-    }
-}
-
 /// A record with its place and its time.
 #[derive(Clone, Debug)]
 pub(crate) struct Item {

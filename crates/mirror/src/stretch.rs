@@ -5,11 +5,12 @@ use std::ops::Range;
 use std::time::Duration;
 
 use client::IsolationLevel;
-use client::consumer::{FetchedBatch, Slice, SliceRequest};
+use client::consumer::SliceRequest;
 use protocol::records::Batch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, TopicPartition};
 
+use crate::cluster_client::Slice;
 use crate::records::{Batches, Records};
 use crate::{Error, Pair, Result, Side};
 
@@ -85,7 +86,7 @@ impl Stretch {
                     span: Some(span),
                     batches,
                 }) => {
-                    let batches = batches.into_iter().map(FetchedBatch::into_batch);
+                    let batches = batches.into_iter().map(|batch| batch.into_batch());
                     let end = self.offsets.end;
                     self.fetched = batches.filter(|it| it.header.base_offset < end).collect();
                     self.offsets.start = span.end.max(self.offsets.start + 1);

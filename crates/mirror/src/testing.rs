@@ -27,18 +27,11 @@ pub(crate) fn batch(base_offset: Offset, values: &[&str]) -> Batch {
     builder.build().unwrap()
 }
 
-/// The offset and the value of each record.
-pub(crate) fn placed(batches: &[Batch]) -> Vec<(Offset, String)> {
-    let items = batches.iter().flat_map(|batch| Items::of(batch).unwrap());
-    let text = |value: &[u8]| String::from_utf8_lossy(value).into_owned();
-    let items = items.map(Result::unwrap);
-    items
-        .map(|item| (item.offset, text(&item.record.value.unwrap())))
-        .collect()
-}
-
 /// The value of each record.
 pub(crate) fn values(batches: &[Batch]) -> Vec<String> {
-    let placed = placed(batches).into_iter();
-    placed.map(|(_, value)| value).collect()
+    let items = batches.iter().flat_map(|batch| Items::of(batch).unwrap());
+    let text = |value: &[u8]| String::from_utf8_lossy(value).into_owned();
+    items
+        .map(|item| text(&item.unwrap().record.value.unwrap()))
+        .collect()
 }

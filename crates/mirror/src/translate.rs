@@ -98,7 +98,7 @@ async fn counted_back(
 }
 
 /// The offset after the copy of the last record of `source`. `target` begins at `start`.
-pub(crate) async fn walk(
+async fn walk(
     anchor: Option<Anchor>,
     mut source: Records<impl Batches>,
     (start, mut target): (Offset, Records<impl Batches>),

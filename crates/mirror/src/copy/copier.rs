@@ -6,8 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::ConsumerConfig;
-use client::consumer::{FetchOutcome, FetchedBatch, Slice, SliceRequest};
-use client::producer::Appender;
+use client::consumer::SliceRequest;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
@@ -20,6 +19,7 @@ use types::{ErrorCode, Offset, TopicPartition};
 use super::delivery::{Delivery, deliver};
 use super::start::{Doubts, Start, Started};
 use crate::board::Board;
+use crate::cluster_client::{Appender, FetchOutcome, Slice};
 use crate::topics::{Route, Routes};
 use crate::{Error, Pair, Result, Side};
 
@@ -137,13 +137,15 @@ impl Copier {
         stop: CancellationToken,
     ) {
         loop {
+            // A fixed order keeps the simulation deterministic. Responses come last, because only they never run out.
             tokio::select! {
+                biased;
                 () = stop.cancelled() => break,
                 Ok(()) = routes.changed() => self.on_routes(&routes.borrow_and_update()),
-                Some(answer) = self.requests.next() => self.on_answer(answer),
                 Some(Ok((partition, ticket, started))) = self.starts.join_next() => {
                     self.on_started(partition, ticket, started);
                 }
+                Some(answer) = self.requests.next() => self.on_answer(answer),
             }
             self.send();
             self.fetch();
@@ -307,9 +309,12 @@ impl Copier {
                 fetch_bytes_max: FETCH_BYTES_MAX,
                 ..ConsumerConfig::default()
             };
-            let client = self.reading.client().clone();
+            let reading = self.reading.clone();
             self.requests.push(Box::pin(async move {
-                let outcome = client.fetch_slices(node_id, &asked, &config).await;
+                let outcome = reading
+                    .client()
+                    .fetch_slices(node_id, &asked, &config)
+                    .await;
                 if let Some(outcome) = outcome.as_ref().ok().filter(|it| !it.pause.is_zero()) {
                     sleep(outcome.pause).await;
                 }
@@ -407,7 +412,10 @@ impl Copier {
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
             Step::Fetched(slice) => slice.and_then(|Slice { span, batches }| {
-                let batches: Vec<_> = batches.into_iter().map(FetchedBatch::into_batch).collect();
+                let batches: Vec<_> = batches
+                    .into_iter()
+                    .map(|batch| batch.into_batch())
+                    .collect();
                 lane.on_fetched(&batches, span.map_or(0, |span| span.end))?;
                 Ok(lane.held_bytes() == 0)
             }),

@@ -7,11 +7,12 @@
 use std::sync::Arc;
 
 use client::metadata::Topic;
-use client::producer::{Appender, SealedBatch};
+use client::producer::SealedBatch;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, PartitionIndex, TopicPartition};
 
 use super::pack::Parcel;
+use crate::cluster_client::Appender;
 use crate::records::Batches as _;
 use crate::stretch::Stretch;
 use crate::{Error, Result, Side};

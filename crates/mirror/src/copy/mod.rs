@@ -17,8 +17,6 @@
 mod copier;
 mod delivery;
 mod lane;
-#[cfg(test)]
-mod model_tests;
 mod pack;
 mod resume;
 mod start;

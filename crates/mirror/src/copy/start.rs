@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use client::IsolationLevel;
 use client::metadata::{Partition, Topic};
-use client::producer::Appender;
 use types::{Offset, TopicPartition};
 
 use super::lane::Lane;
 use super::resume::{Family, Known, resume};
 use crate::anchors::{Anchor, Anchors};
 use crate::board::{Board, Track};
+use crate::cluster_client::Appender;
 use crate::formats::Position;
 use crate::logs::PartitionLogs;
 use crate::pair::{is_same_topic, topic_id};
