@@ -98,6 +98,12 @@ impl Start {
         let copies = Stretch::of_copy(pair, partition, downstream);
         let family = Family::of(&pair.source.alias);
         let mut resumed = resume(family, known, originals, copies).await?;
+        // The comparison reads by name. Its result must not be stored under the ID of a topic that it did not read.
+        if End::find(reading, partition).await?.topic.id != source.topic.id {
+            let alias = &pair.source.alias;
+            let message = format!("{alias}: {partition} was recreated during the comparison");
+            return Err(Error::State(message));
+        }
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
         }
