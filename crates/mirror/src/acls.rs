@@ -1,4 +1,4 @@
-//! The rules of access that the target gets.
+//! The ACLs that the target gets.
 
 use std::collections::BTreeSet;
 
@@ -87,7 +87,13 @@ pub(crate) async fn create(side: &Side, wanted: &BTreeSet<Acl>) -> Result<usize>
     };
     let existing: BTreeSet<Acl> = existing.acls.into_iter().collect();
     let mut missing: Vec<Acl> = wanted.difference(&existing).cloned().collect();
-    missing.sort_by_key(|acl| acl.permission == Permission::Allow);
+    // An ACL on the cluster may deny this principal the creation of further ones.
+    missing.sort_by_key(|acl| {
+        (
+            acl.resource == ResourceKind::Cluster,
+            acl.permission == Permission::Allow,
+        )
+    });
     for some in missing.chunks(CREATED_AT_ONCE) {
         for created in side.admin.create_acls(some).await.map_err(side.blame())? {
             created.map_err(side.blame())?;

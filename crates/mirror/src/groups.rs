@@ -1,10 +1,11 @@
 //! The offsets of groups: read in the source, translated, and written to the target as checkpoints and as commits.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{CommittedOffset, GroupFilter, GroupType, ListedGroup, NewOffset};
+use client::metadata::Cluster;
 use client::{IsolationLevel, OffsetSpec};
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, TopicPartition};
@@ -16,6 +17,11 @@ use crate::journal::{self, Past, Pen};
 use crate::settings::Choice;
 use crate::{Error, Pair, Result, Side, translate};
 
+/// The leader of each partition of this topic is the coordinator of some groups.
+pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// How often the groups are listed while coordinators move between brokers.
+const LISTINGS_MAX: usize = 3;
+
 /// A group with its committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Group {
@@ -24,7 +30,30 @@ pub(crate) struct Group {
     pub(crate) offsets: BTreeMap<TopicPartition, CommittedOffset>,
 }
 
-/// The groups of all brokers. A broker that does not answer is an error, because its groups would be missed.
+/// The groups whose offsets could be read, and why others could not.
+#[derive(Debug)]
+pub(crate) struct GroupSurvey {
+    /// The chosen groups that have committed offsets, by name.
+    pub(crate) groups: Vec<Group>,
+    /// The chosen groups whose offsets could not be fetched.
+    pub(crate) unreadable: BTreeMap<String, Error>,
+    /// Set if groups may be missing from both lists, because their coordinator is offline.
+    pub(crate) coordinator_error: Option<Error>,
+}
+
+impl GroupSurvey {
+    /// The first reason why `groups` may be incomplete.
+    fn error(&self) -> Option<Error> {
+        let mut errors = self
+            .coordinator_error
+            .iter()
+            .chain(self.unreadable.values());
+        errors.next().cloned()
+    }
+}
+
+/// The groups of all live coordinators. A live broker that does not respond is an error. The groups of a dead broker are
+/// missing without an error; [`survey`] detects that.
 pub(crate) async fn list(side: &Side) -> Result<Vec<ListedGroup>> {
     let listing = side.admin.list_groups(&GroupFilter::default()).await;
     let mut listing = listing.map_err(side.blame())?;
@@ -39,25 +68,112 @@ pub(crate) fn has_members(group: &ListedGroup) -> bool {
     !matches!(group.state.as_str(), "" | "Empty" | "Dead")
 }
 
-/// The chosen groups that have committed offsets, by name.
+/// The chosen groups that have committed offsets, by name. Fails if one of them may be missing.
 pub(crate) async fn read(side: &Side, choice: &Choice) -> Result<Vec<Group>> {
-    let mut listed = list(side).await?;
-    listed.retain(|it| it.group_type != GroupType::Share && choice.has(&it.group_id));
+    let survey = survey(side, choice).await?;
+    survey.error().map_or(Ok(survey.groups), Err)
+}
+
+/// Reads the offsets of the chosen groups. A group that fails does not affect the others.
+pub(crate) async fn survey(side: &Side, choice: &Choice) -> Result<GroupSurvey> {
+    let (mut listed, coordinator_error) = list_checked(side).await?;
+    listed.retain(|group| group.group_type != GroupType::Share && choice.has(&group.group_id));
     listed.sort_by(|a, b| a.group_id.cmp(&b.group_id));
     listed.dedup_by(|a, b| a.group_id == b.group_id);
-    let asked: Vec<_> = listed.iter().map(|it| (&*it.group_id, None)).collect();
-    let committed = side.admin.committed_offsets(&asked).await;
+    let names = listed.iter().map(|group| (&*group.group_id, None));
+    let committed = side.admin.committed_offsets(&Vec::from_iter(names)).await;
     let mut committed = committed.map_err(side.blame())?;
-    let mut groups = Vec::new();
-    for group in &listed {
-        let offsets = committed_of(side, committed.remove(&group.group_id))?;
-        groups.extend((!offsets.is_empty()).then(|| Group {
-            name: group.group_id.clone(),
-            has_members: has_members(group),
-            offsets,
-        }));
+    let (mut groups, mut unreadable) = (Vec::new(), BTreeMap::new());
+    for group in listed {
+        match committed_of(side, committed.remove(&group.group_id)) {
+            Ok(offsets) if offsets.is_empty() => {}
+            Ok(offsets) => groups.push(Group {
+                has_members: has_members(&group),
+                name: group.group_id,
+                offsets,
+            }),
+            Err(error) => drop(unreadable.insert(group.group_id, error)),
+        }
     }
-    Ok(groups)
+    Ok(GroupSurvey {
+        groups,
+        unreadable,
+        coordinator_error,
+    })
+}
+
+/// Lists the groups, and returns why the list may be incomplete. It is complete if each partition of [`OFFSETS_TOPIC`] had
+/// the same leader before and after the listing.
+async fn list_checked(side: &Side) -> Result<(Vec<ListedGroup>, Option<Error>)> {
+    let metadata = async || side.client().all_topics().await.map_err(side.blame());
+    let leaders = |cluster: &Cluster| {
+        let topic = cluster.topics.get(OFFSETS_TOPIC).into_iter();
+        let partitions = topic.flat_map(|topic| &topic.partitions);
+        Vec::from_iter(partitions.map(|partition| (partition.leader, partition.leader_epoch)))
+    };
+    let mut before = metadata().await?;
+    let mut listed = Vec::new();
+    for _ in 0..LISTINGS_MAX {
+        listed = list(side).await?;
+        let after = metadata().await?;
+        if leaders(&before) == leaders(&after) {
+            let problem = coordinator_problem(side, &after).await?;
+            return Ok((listed, problem.map(|why| incomplete_listing(side, &why))));
+        }
+        before = after;
+    }
+    let why = format!("the leaders of {OFFSETS_TOPIC} keep changing");
+    Ok((listed, Some(incomplete_listing(side, &why))))
+}
+
+/// Why a coordinator is offline, or may be.
+async fn coordinator_problem(side: &Side, cluster: &Cluster) -> Result<Option<String>> {
+    if cluster.topics.contains_key(OFFSETS_TOPIC) {
+        return Ok(offline_partitions(cluster, [OFFSETS_TOPIC]));
+    }
+    let partitions = cluster.topics.values().flat_map(|topic| &topic.partitions);
+    let mut replicas = partitions.flat_map(|partition| &partition.replicas);
+    let Some(dead) = replicas.find(|id| !cluster.brokers.contains_key(id)) else {
+        return Ok(None);
+    };
+    match side.topic(OFFSETS_TOPIC).await {
+        Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+            Ok(Some(format!(
+                "broker {dead} is down and may be a coordinator; start it, or allow Describe on topic {OFFSETS_TOPIC}"
+            )))
+        }
+        found => found.map(|_topic| None),
+    }
+}
+
+/// A sentence about the partitions of these topics that have no leader, if there are any.
+pub(crate) fn offline_partitions<'n>(
+    cluster: &Cluster,
+    names: impl IntoIterator<Item = &'n str>,
+) -> Option<String> {
+    let topics = names
+        .into_iter()
+        .filter_map(|name| cluster.topics.get(name));
+    let mut offline = topics.flat_map(|topic| {
+        let partitions = topic.partitions.iter();
+        let offline = partitions.filter(|partition| !partition.has_leader());
+        offline.map(move |partition| (&topic.name, partition))
+    });
+    let (topic, first) = offline.next()?;
+    let (index, replicas) = (first.index, &first.replicas);
+    Some(match offline.count() {
+        0 => format!("{topic}-{index} (replicas {replicas:?}) has no leader; start its brokers"),
+        more => format!(
+            "{topic}-{index} (replicas {replicas:?}) and {more} more partitions have no leader; start their brokers"
+        ),
+    })
+}
+
+/// The error code is the one that a request for a missing group would get, so callers treat both alike.
+fn incomplete_listing(side: &Side, why: &str) -> Error {
+    let code = ErrorCode::CoordinatorNotAvailable.to_wire();
+    let what = "list all groups".to_owned();
+    side.blame()(client::Error::refused(code, Some(why), what))
 }
 
 type Answered = client::Result<BTreeMap<TopicPartition, client::Result<CommittedOffset>>>;
@@ -78,10 +194,19 @@ fn committed_of(
     Ok(offsets)
 }
 
+/// The committed offsets of one group.
+pub(crate) async fn committed(
+    side: &Side,
+    group: &str,
+) -> Result<BTreeMap<TopicPartition, CommittedOffset>> {
+    let fetched = side.admin.committed_offsets(&[(group, None)]).await;
+    committed_of(side, fetched.map_err(side.blame())?.remove(group))
+}
+
 /// What [`commit`] does with an offset that the group has already.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Existing {
-    /// A later one stays: the group has read that far in this cluster.
+    /// A later one stays if it is within the log: the group has read that far in this cluster.
     KeptIfLater,
     /// It is replaced.
     Replaced,
@@ -97,8 +222,7 @@ pub(crate) async fn commit(
     let Some(group) = checkpoints.first().map(|it| it.group.as_str()) else {
         return Ok(Vec::new());
     };
-    let committed = side.admin.committed_offsets(&[(group, None)]).await;
-    let committed = committed_of(side, committed.map_err(side.blame())?.remove(group))?;
+    let committed = committed(side, group).await?;
     let partitions: Vec<_> = checkpoints.iter().map(|it| it.partition.clone()).collect();
     let offsets = |spec| side.offsets(&partitions, spec, IsolationLevel::ReadUncommitted);
     let (starts, ends) = (
@@ -118,8 +242,11 @@ pub(crate) async fn commit(
             )));
         }
         let had = committed.get(&checkpoint.partition).map(|it| it.offset);
-        let kept = had
-            .filter(|had| *had == wanted || (*had > wanted && existing == Existing::KeptIfLater));
+        let is_kept = |had: &Offset| match existing {
+            Existing::KeptIfLater => (wanted..=end.unwrap_or(Offset::MAX)).contains(had),
+            Existing::Replaced => *had == wanted,
+        };
+        let kept = had.filter(is_kept);
         offsets.push(kept.unwrap_or(wanted));
         if kept.is_none() {
             let offset = NewOffset {
@@ -192,24 +319,9 @@ impl Translator {
         let mut checkpoints = Vec::new();
         for (partition, committed) in &group.offsets {
             let upstream = committed.offset;
-            let known = board.resumed(partition, |at, anchors| Known::of(upstream, at, anchors));
-            let downstream = match known {
-                None => continue,
-                Some(Known::Downstream(downstream)) => downstream,
-                Some(Known::Between(anchors, ids)) => {
-                    let key = (group.name.clone(), partition.clone());
-                    let earlier = self.earlier.get(&key).filter(|(_, of)| *of == ids);
-                    let downstream = match earlier.map(|(anchor, _)| *anchor) {
-                        Some(same) if same.upstream == upstream => same.downstream,
-                        earlier => {
-                            let asked = (partition, upstream);
-                            Box::pin(translate::downstream(pair, asked, &anchors, earlier)).await?
-                        }
-                    };
-                    self.earlier
-                        .insert(key, (Anchor::new(upstream, downstream), ids));
-                    downstream
-                }
+            let translated = self.offset(pair, board, &group.name, (partition, upstream));
+            let Some(downstream) = translated.await? else {
+                continue;
             };
             checkpoints.push(Checkpoint {
                 group: group.name.clone(),
@@ -219,6 +331,34 @@ impl Translator {
             });
         }
         Ok(checkpoints)
+    }
+
+    /// Translates one offset of a group; `None` if the partition is not being copied.
+    pub(crate) async fn offset(
+        &mut self,
+        pair: &Pair,
+        board: &Board,
+        group: &str,
+        (partition, upstream): (&TopicPartition, Offset),
+    ) -> Result<Option<Offset>> {
+        let known = board.resumed(partition, |at, anchors| Known::of(upstream, at, anchors));
+        let (anchors, ids) = match known {
+            None => return Ok(None),
+            Some(Known::Downstream(downstream)) => return Ok(Some(downstream)),
+            Some(Known::Between(anchors, ids)) => (anchors, ids),
+        };
+        let key = (group.to_owned(), partition.clone());
+        let earlier = self.earlier.get(&key).filter(|(_, of)| *of == ids);
+        let downstream = match earlier.map(|(anchor, _)| *anchor) {
+            Some(same) if same.upstream == upstream => same.downstream,
+            earlier => {
+                let asked = (partition, upstream);
+                Box::pin(translate::downstream(pair, asked, &anchors, earlier)).await?
+            }
+        };
+        self.earlier
+            .insert(key, (Anchor::new(upstream, downstream), ids));
+        Ok(Some(downstream))
     }
 }
 
@@ -230,7 +370,6 @@ pub(crate) async fn watch(pair: Pair, board: Arc<Board>, every: Duration) {
         pen: None,
         translator: Translator::default(),
         written: HashMap::new(),
-        committed: HashMap::new(),
         committed_at: Instant::now(),
     };
     loop {
@@ -245,9 +384,8 @@ struct Writer {
     /// `None` until the topic exists.
     pen: Option<Pen>,
     translator: Translator,
-    /// The last checkpoints of each group that were written, and that were committed.
+    /// The last checkpoints of each group that were written.
     written: HashMap<String, Vec<Checkpoint>>,
-    committed: HashMap<String, Vec<Checkpoint>>,
     committed_at: Instant,
 }
 
@@ -269,10 +407,11 @@ impl Writer {
                 self.pen.insert(Pen::new(&pair.target, &name)?)
             }
         };
-        let groups = read(&pair.source, &rules.groups).await?;
+        let survey = survey(&pair.source, &rules.groups).await?;
+        let (mut outcome, groups) = (survey.error().map_or(Ok(()), Err), survey.groups);
         let exists = |name: &String| groups.binary_search_by(|it| it.name.cmp(name)).is_ok();
         self.translator.earlier.retain(|(name, _), _| exists(name));
-        let (mut newest, mut entries, mut outcome) = (HashMap::new(), Vec::new(), Ok(()));
+        let (mut newest, mut entries) = (HashMap::new(), Vec::new());
         for group in &groups {
             match self.translator.checkpoints(pair, &self.board, group).await {
                 Ok(checkpoints) => {
@@ -301,22 +440,34 @@ impl Writer {
         outcome
     }
 
-    /// Commits the checkpoints of the groups that have no members in the target.
-    async fn commit_idle(&mut self) -> Result<()> {
+    /// Commits the checkpoints of the groups that have no members in the target. The target's offsets are fetched in each
+    /// round, because it may lose them: they expire there, or the group is deleted.
+    async fn commit_idle(&self) -> Result<()> {
         let target = &self.pair.target;
         let busy = list(target).await?.into_iter().filter(has_members);
-        let busy: std::collections::HashSet<String> = busy.map(|it| it.group_id).collect();
-        self.committed
-            .retain(|name, _| self.written.contains_key(name));
-        let mut outcome: Result<(), Error> = Ok(());
-        for (name, checkpoints) in &self.written {
-            if busy.contains(name) || self.committed.get(name) == Some(checkpoints) {
-                continue;
-            }
-            match commit(target, checkpoints, Existing::KeptIfLater, false).await {
-                Ok(_offsets) => drop(self.committed.insert(name.clone(), checkpoints.clone())),
-                Err(error) => outcome = outcome.and(Err(error)),
-            }
+        let busy: HashSet<String> = busy.map(|group| group.group_id).collect();
+        let idle = || {
+            self.written
+                .iter()
+                .filter(|(name, _)| !busy.contains(*name))
+        };
+        let names: Vec<_> = idle().map(|(name, _)| (name.as_str(), None)).collect();
+        let fetched = target.admin.committed_offsets(&names).await;
+        let mut fetched = fetched.map_err(target.blame())?;
+        let mut outcome = Ok(());
+        for (name, checkpoints) in idle() {
+            let synced = async {
+                let offsets = committed_of(target, fetched.remove(name))?;
+                let is_reached = |checkpoint: &Checkpoint| {
+                    let committed = offsets.get(&checkpoint.partition);
+                    committed.is_some_and(|had| had.offset >= checkpoint.offsets.downstream)
+                };
+                if !checkpoints.iter().all(is_reached) {
+                    commit(target, checkpoints, Existing::KeptIfLater, false).await?;
+                }
+                Ok(())
+            };
+            outcome = outcome.and(synced.await);
         }
         outcome
     }

@@ -6,7 +6,9 @@
 mod cluster;
 mod events;
 mod fields;
+mod migrate;
 mod mirror;
+mod mirror_status;
 mod options;
 #[path = "../promises/mod.rs"]
 mod promises;

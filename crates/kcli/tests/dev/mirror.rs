@@ -20,10 +20,10 @@ const FLOW: &str = "A->B.enabled = true\nrefresh.topics.interval.seconds = 1\nem
                     sync.topic.configs.interval.seconds = 1\n";
 
 /// A kcli that is killed when it is dropped.
-struct Running(Child);
+pub(crate) struct Running(pub(crate) Child);
 
 impl Running {
-    fn start(cluster: &Cluster, line: &str) -> Self {
+    pub(crate) fn start(cluster: &Cluster, line: &str) -> Self {
         Self(cluster.command(line).spawn().expect("kcli runs"))
     }
 }
@@ -35,7 +35,7 @@ impl Drop for Running {
     }
 }
 
-fn start(cluster: &Cluster, binary: &Path, more: &str) {
+pub(crate) fn start(cluster: &Cluster, binary: &Path, more: &str) {
     let line = format!("{} {QUICK} {more}", cluster.start_line(binary));
     cluster.kcli(&line).ok();
 }
@@ -45,7 +45,7 @@ fn address(cluster: &Cluster) -> String {
 }
 
 /// Writes the file of a mirror into the folder of `b`.
-fn write_file(a: &Cluster, b: &Cluster, more: &str) {
+pub(crate) fn write_file(a: &Cluster, b: &Cluster, more: &str) {
     let (at_a, at_b) = (address(a), address(b));
     let clusters =
         format!("clusters = A, B\nA.bootstrap.servers = {at_a}\nB.bootstrap.servers = {at_b}\n");
@@ -53,7 +53,7 @@ fn write_file(a: &Cluster, b: &Cluster, more: &str) {
 }
 
 /// Writes numbers as records, each under its last digit as key.
-fn produce(cluster: &Cluster, words: &str, numbers: Range<u32>) -> Outcome {
+pub(crate) fn produce(cluster: &Cluster, words: &str, numbers: Range<u32>) -> Outcome {
     let lines: String = numbers.map(|n| format!("{}:{n}\n", n % 10)).collect();
     fs::write(cluster.path("lines"), lines).expect("written");
     cluster.kcli(&format!("produce {words} lines -K :"))
@@ -87,7 +87,7 @@ fn read_on(cluster: &Cluster, topic: &str, until: &str) -> Vec<u32> {
 }
 
 #[track_caller]
-fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
+pub(crate) fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
     for _ in 0..TRIES_MAX {
         if is_there() {
             return;
@@ -297,7 +297,6 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
     wait_for("all records", || records(&b, "t").len() == 2000);
     drop(copying);
     // As Kafka Streams does with what it has read: the offset cannot be found from the records before it.
-    let originals = committed(&a, "t");
     for partition in a.kcli("group lag g -o json").ok().json()[0]["partitions"]
         .as_array()
         .expect("a list")
@@ -308,6 +307,7 @@ pub(crate) fn a_migration_moves_everything_once_and_can_be_taken_back(binary: &P
                 .ok();
         }
     }
+    let originals = committed(&a, "t");
     let cut_over = format!("migrate run {from} --cut-over --quiet-for 1s -o json");
     b.kcli(&cut_over).exits(5);
     let summary = b.kcli(&format!("{cut_over} --yes")).ok().json();

@@ -9,7 +9,7 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{events, fields, mirror, options, transactions};
+use crate::{events, fields, migrate, mirror, mirror_status, options, transactions};
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -61,6 +61,30 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "a_migration_moves_everything_once_and_can_be_taken_back",
         mirror::a_migration_moves_everything_once_and_can_be_taken_back,
+    ),
+    (
+        "a_cut_over_leaves_no_group_behind_and_moves_none_back",
+        migrate::offline_coordinators_and_members_in_the_target,
+    ),
+    (
+        "a_cut_over_names_missing_permissions_before_it_closes_a_topic",
+        migrate::missing_permissions,
+    ),
+    (
+        "a_cut_over_keeps_deleted_what_the_source_has_deleted",
+        migrate::deletions_in_the_source,
+    ),
+    (
+        "a_cut_over_keeps_settings_and_the_records_that_they_would_reject",
+        migrate::settings_and_records_that_they_would_reject,
+    ),
+    (
+        "status_and_metrics_report_what_is_not_copied_until_it_is",
+        mirror_status::status_and_metrics_report_what_is_not_copied_until_it_is,
+    ),
+    (
+        "schemas_keep_their_ids_and_never_replace_those_of_the_target",
+        mirror_status::schemas_keep_their_ids_and_never_replace_those_of_the_target,
     ),
     ("a_drill_asks_first_and_respects_protection", drill_asks),
     (

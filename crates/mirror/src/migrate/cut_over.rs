@@ -1,24 +1,24 @@
-//! The end of a migration.
+//! The end of a migration. Every step that can fail is run or validated once before the source is closed.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{QuotaFilter, QuotaListing};
 use tokio::time::{Instant, sleep};
-use types::TopicPartition;
 
-use super::{LOOK_EVERY, Look, Migration, Progress, gate};
+use super::copies::{CopyReconciler, Differences};
+use super::snapshot::{SourceSnapshot, ids};
+use super::{LOOK_EVERY, Migration, Progress, access, gate, offsets, settings};
 use crate::board::Board;
 use crate::flow::Work;
-use crate::groups::{self, Existing, Group, Translator};
-use crate::topics::configs::Stage;
-use crate::verify::verify;
-use crate::{Error, Result, Side, acls, topics};
+use crate::groups::{self, Group, Translator};
+use crate::{Error, Result, acls, topics};
 
-/// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all refuse records.
+/// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all reject records.
 const CLOSING_TAKES: Duration = Duration::from_secs(2);
 /// With fewer offsets left, it is the producers that a cut-over waits for, not the copying.
 const BEHIND_MAX: i64 = 100_000;
+/// The subject of warnings about requests that are retried.
+const SUBJECT: &str = "the cut-over";
 
 /// How a migration ends.
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +27,7 @@ pub struct CutOver {
     pub quiet_for: Duration,
     /// Whether the source's topics are closed for further records.
     pub closes_source: bool,
-    /// Whether both clusters are read whole and compared before the groups move.
+    /// Whether all topics are read in both clusters and compared. Without it only the compacted ones are, once.
     pub compares: bool,
 }
 
@@ -42,14 +42,48 @@ pub struct Summary {
     pub compared_count: Option<u64>,
     /// Groups with offsets.
     pub group_count: usize,
-    /// Rules of access.
+    /// ACLs.
     pub acl_count: usize,
     /// Limits of quotas.
     pub quota_count: usize,
 }
 
+/// The source without active clients, and wholly copied.
+struct IdleSource {
+    snapshot: SourceSnapshot,
+    groups: Vec<Group>,
+}
+
+impl IdleSource {
+    fn is_same_as(&self, snapshot: &SourceSnapshot, groups: &[Group]) -> bool {
+        let all_ids = |snapshot: &SourceSnapshot| Vec::from_iter(snapshot.listed.iter().map(ids));
+        self.snapshot.ends == snapshot.ends
+            && all_ids(&self.snapshot) == all_ids(snapshot)
+            && self.groups == groups
+    }
+}
+
+/// How a try to close the source has ended.
+enum ClosingOutcome {
+    /// The records and the offsets of the groups are in the target.
+    Closed(IdleSource),
+    /// These topics have to be copied again first.
+    Differs(Differences),
+}
+
+/// One run of a cut-over.
+struct CutOverRun<'a> {
+    migration: &'a Migration,
+    how: CutOver,
+    board: &'a Board,
+    progress: &'a dyn Fn(Progress),
+    reconciler: CopyReconciler,
+    translator: Translator,
+}
+
 impl Migration {
-    /// Waits for the clients to stop, and completes the move. `work` is running.
+    /// Waits for the clients to stop, and completes the move. `work` holds the flow while it runs, so that the caller can
+    /// stop it after an interrupt.
     pub(super) async fn cut_over(
         &self,
         how: CutOver,
@@ -57,205 +91,251 @@ impl Migration {
         board: &Arc<Board>,
         progress: &dyn Fn(Progress),
     ) -> Result<Summary> {
-        let pair = &self.pair;
-        let Some(running) = work.as_mut() else {
-            return Err(Error::State("nothing is being copied".to_owned()));
+        let mut run = CutOverRun {
+            migration: self,
+            how,
+            board,
+            progress,
+            reconciler: CopyReconciler::new(how.compares),
+            translator: Translator::default(),
         };
-        let (look, groups) = tokio::select! {
-            error = running.failed() => return Err(error),
-            rest = Box::pin(self.bring_to_rest(how, board, progress)) => rest?,
-        };
-        if let Some(work) = work.take() {
-            work.stop().await;
-        }
-        let mut summary = Summary {
-            topic_count: look.listed.len(),
-            partition_count: look.ends.len(),
-            group_count: groups.len(),
-            ..Summary::default()
-        };
-        if how.compares {
-            summary.compared_count = Some(self.compare(progress).await?);
-        }
-        let mut translator = Translator::default();
-        for group in &groups {
-            let checkpoints = translator.checkpoints(pair, board, group).await?;
-            let exists = |it: &&TopicPartition| {
-                look.ends
-                    .binary_search_by(|(known, _)| known.cmp(it))
-                    .is_ok()
+        loop {
+            let running = work.insert(Work::start(&self.pair, board).await?);
+            let outcome = tokio::select! {
+                error = running.failed() => return Err(error),
+                never = Box::pin(self.tend_settings(board)) => match never {},
+                outcome = Box::pin(run.close_source()) => outcome?,
             };
-            if checkpoints.len() < group.offsets.keys().filter(exists).count() {
-                let message = format!(
-                    "a topic of group {} has changed just now; run it again",
-                    group.name
-                );
-                return Err(Error::State(message));
+            if let Some(work) = work.take() {
+                work.stop().await;
             }
-            groups::commit(&pair.target, &checkpoints, Existing::Replaced, false).await?;
+            match outcome {
+                ClosingOutcome::Closed(idle) => return Box::pin(run.finish(&idle)).await,
+                ClosingOutcome::Differs(differences) => {
+                    Box::pin(run.reconciler.recreate((&self.pair, board), differences)).await?;
+                }
+            }
         }
-        // A client that has come back meanwhile would have left something behind.
-        let (later, later_groups) = (self.look(board).await?, self.groups().await?);
-        if later.ends != look.ends || later_groups != groups {
+    }
+
+    /// Keeps the offsets in the topics that move, and the groups that have any.
+    pub(super) fn moving_groups(&self, mut groups: Vec<Group>) -> Vec<Group> {
+        for group in &mut groups {
+            let offsets = &mut group.offsets;
+            offsets.retain(|partition, _| topics::is_chosen(&self.pair, &partition.topic));
+        }
+        groups.retain(|group| !group.offsets.is_empty());
+        groups
+    }
+
+    /// Those of these groups that have members in the target, where a coordinator then rejects the cut-over's offsets.
+    pub(super) async fn active_in_target(&self, groups: &[Group]) -> Result<Vec<String>> {
+        let listed = groups::list(&self.pair.target).await?.into_iter();
+        let active = listed
+            .filter(groups::has_members)
+            .map(|group| group.group_id);
+        let moves = |name: &String| {
+            groups
+                .binary_search_by(|group| group.name.cmp(name))
+                .is_ok()
+        };
+        Ok(active.filter(moves).collect())
+    }
+}
+
+impl CutOverRun<'_> {
+    /// Brings the records and the offsets of the groups to the target, and closes the source if it is to be closed.
+    async fn close_source(&mut self) -> Result<ClosingOutcome> {
+        let migration = self.migration;
+        // The first comparison runs beside the source's clients, so that a topic is copied again without downtime. Members
+        // in the target must not lose their topic, though.
+        let snapshot = self.wait_for_copies().await;
+        let differences = self.reconcile(&snapshot).await?;
+        if !differences.is_empty() && self.target_is_idle().await? {
+            return Ok(ClosingOutcome::Differs(differences));
+        }
+        let mut idle = self.wait_until_idle(self.how.quiet_for).await;
+        let mut is_closed = false;
+        loop {
+            if !is_closed {
+                self.preflight().await?;
+            }
+            let differences = self.reconcile(&idle.snapshot).await?;
+            if !differences.is_empty() {
+                return Ok(ClosingOutcome::Differs(differences));
+            }
+            let sides = (&migration.pair, self.board);
+            let committing =
+                offsets::commit_all(sides, &mut self.translator, &idle.snapshot, &idle.groups);
+            let warnings = committing.await?;
+            // The comparison may have taken long enough for a client to come back.
+            let now = self.wait_until_idle(Duration::ZERO).await;
+            if !idle.is_same_as(&now.snapshot, &now.groups) {
+                // A topic that was created since is still open.
+                is_closed = false;
+                idle = self.wait_until_idle(self.how.quiet_for).await;
+            } else if self.how.closes_source && !is_closed {
+                idle = self.close_topics(idle).await?;
+                is_closed = true;
+            } else {
+                warnings
+                    .into_iter()
+                    .for_each(|warning| self.board.warn(warning));
+                return Ok(ClosingOutcome::Closed(idle));
+            }
+        }
+    }
+
+    /// Runs the checks of the plan again: much may have changed while the cut-over waited.
+    async fn preflight(&self) -> Result<()> {
+        let plan = Box::pin(self.migration.plan(self.how.closes_source)).await?;
+        let obstacles = plan.all_obstacles();
+        if obstacles.is_empty() {
+            return Ok(());
+        }
+        let list = obstacles.join("\n  ");
+        Err(Error::State(format!(
+            "the cut-over cannot close the source:\n  {list}"
+        )))
+    }
+
+    async fn reconcile(&mut self, snapshot: &SourceSnapshot) -> Result<Differences> {
+        let progress = self.progress;
+        let report = |done_count, count| progress(Progress::Comparing { done_count, count });
+        let sides = (&self.migration.pair, self.board);
+        Box::pin(self.reconciler.reconcile(sides, snapshot, report)).await
+    }
+
+    /// Returns when all topics are closed, and the records that came before that are copied.
+    async fn close_topics(&self, mut idle: IdleSource) -> Result<IdleSource> {
+        let (pair, board) = (&self.migration.pair, self.board);
+        while gate::close_further(pair, &idle.snapshot.listed, board).await? > 0 {
+            (self.progress)(Progress::Waiting("the topics to close".to_owned()));
+            sleep(CLOSING_TAKES).await;
+            idle = self.wait_until_idle(Duration::ZERO).await;
+        }
+        board.tell("the topics of the source are closed for records".to_owned());
+        Ok(idle)
+    }
+
+    /// Applies the settings, quotas and ACLs. The flow is stopped, so it does not undo the settings.
+    async fn finish(&self, idle: &IdleSource) -> Result<Summary> {
+        let (migration, pair) = (self.migration, &self.migration.pair);
+        let (snapshot, groups) = self.read_source().await?;
+        let compared_count = self.reconciler.same_count(&snapshot);
+        if !idle.is_same_as(&snapshot, &groups) || (self.how.compares && compared_count.is_none()) {
             let message =
                 "the source was used during the cut-over; stop its clients, and run it again";
             return Err(Error::State(message.to_owned()));
         }
-        self.configure(board, &later, Stage::TakenOver).await?;
-        summary.quota_count = self.copy_quotas().await?;
-        if self.copies_acls {
-            let (all, _unknown_count) = self.acls().await?;
+        settings::take_over(pair, self.board, &snapshot.listed).await?;
+        let quotas = access::source_quotas(pair).await?.unwrap_or_default();
+        access::copy_quotas(&pair.target, &quotas, false).await?;
+        let mut acl_count = 0;
+        if migration.copies_acls {
+            let (all, _unknown_count) = access::moving_acls(pair).await?;
             acls::create(&pair.target, &all).await?;
-            summary.acl_count = all.len();
+            acl_count = all.len();
         }
-        self.note_moved(&topics::source_names(&later.listed), true)
-            .await?;
-        Ok(summary)
+        let names = topics::source_names(&snapshot.listed);
+        match migration.record_moved(&names, true).await {
+            Err(error) if acl_count > 0 && access::is_denied(&error) => self.board.warn(format!(
+                "everything has moved, but the copied ACLs keep this principal from recording that: {error}"
+            )),
+            recorded => recorded?,
+        }
+        Ok(Summary {
+            topic_count: snapshot.listed.len(),
+            partition_count: snapshot.ends.len(),
+            compared_count,
+            group_count: groups.len(),
+            acl_count,
+            quota_count: quotas.quotas.iter().count(),
+        })
     }
 
-    /// Returns when the source is closed, if it is to be, and all that it has is copied.
-    async fn bring_to_rest(
-        &self,
-        how: CutOver,
-        board: &Board,
-        progress: &dyn Fn(Progress),
-    ) -> Result<(Look, Vec<Group>)> {
-        let mut quiet_for = how.quiet_for;
-        loop {
-            let (look, groups) = self.wait_for_rest(quiet_for, board, progress).await?;
-            if !how.closes_source {
-                return Ok((look, groups));
-            }
-            self.configure(board, &look, Stage::Copying).await?;
-            if gate::close_further(&self.pair, &look.listed, board).await? == 0 {
-                board.tell("the topics of the source are closed for records".to_owned());
-                return Ok((look, groups));
-            }
-            progress(Progress::Waiting("the topics to close".to_owned()));
-            sleep(CLOSING_TAKES).await;
-            quiet_for = Duration::ZERO;
-        }
+    /// Fails if a group may be missing.
+    async fn read_source(&self) -> Result<(SourceSnapshot, Vec<Group>)> {
+        let pair = &self.migration.pair;
+        let groups = groups::read(&pair.source, &pair.rules.groups).await?;
+        Ok((
+            SourceSnapshot::take(pair).await?,
+            self.migration.moving_groups(groups),
+        ))
     }
 
-    /// Waits until all is copied, no group has members, and nothing has been written for a while.
-    async fn wait_for_rest(
-        &self,
-        quiet_for: Duration,
-        board: &Board,
-        progress: &dyn Fn(Progress),
-    ) -> Result<(Look, Vec<Group>)> {
-        let (mut ends, mut since) = (Vec::new(), Instant::now());
-        let mut written_to = None;
+    async fn target_is_idle(&self) -> Result<bool> {
+        let (_snapshot, groups) = self.read_source().await?;
+        Ok(self.migration.active_in_target(&groups).await?.is_empty())
+    }
+
+    /// Waits until all is copied, or nearly all while producers are active.
+    async fn wait_for_copies(&self) -> SourceSnapshot {
+        let mut first_ends = None;
         loop {
-            let looked = async { Ok((self.look(board).await?, self.groups().await?)) };
-            if let Some((look, groups)) = board.on_outcome("the cut-over", looked.await) {
-                if look.ends != ends {
-                    let changed = look
-                        .ends
-                        .iter()
-                        .zip(&ends)
-                        .find(|(now, before)| now != before);
-                    written_to = changed.map(|(now, _)| Arc::clone(&now.0.topic));
-                    (ends, since) = (look.ends.clone(), Instant::now());
+            let taken = SourceSnapshot::take(&self.migration.pair).await;
+            if let Some(snapshot) = self.board.on_outcome(SUBJECT, taken) {
+                let left_count = snapshot.left_count(self.board);
+                let is_written_to =
+                    *first_ends.get_or_insert_with(|| snapshot.ends.clone()) != snapshot.ends;
+                if left_count == 0
+                    || (is_written_to && left_count < BEHIND_MAX && snapshot.is_resumed(self.board))
+                {
+                    return snapshot;
                 }
-                if look.open.is_some() {
-                    board.on_outcome(
-                        "letting a transaction end",
-                        gate::admit_markers(&self.pair, &look.listed).await,
-                    );
-                }
-                let is_quiet = since.elapsed() >= quiet_for;
-                let waiting = |what: String| Progress::Waiting(what);
-                progress(
-                    match (
-                        &written_to,
-                        groups.iter().find(|it| it.has_members),
-                        &look.open,
-                    ) {
-                        (Some(topic), _, _) if !is_quiet && look.left_count < BEHIND_MAX => {
-                            waiting(format!("the producers of {topic} to stop"))
-                        }
-                        _ if look.left_count > 0 => Progress::Copying {
-                            left_count: look.left_count,
-                        },
-                        (_, Some(group), _) => {
-                            waiting(format!("the members of group {} to stop", group.name))
-                        }
-                        (_, _, Some(partition)) => {
-                            waiting(format!("a transaction in {partition} to end"))
-                        }
-                        _ if !is_quiet => waiting("the source to stay quiet".to_owned()),
-                        _ => return Ok((look, groups)),
-                    },
-                );
+                (self.progress)(Progress::Copying { left_count });
             }
             sleep(LOOK_EVERY).await;
         }
     }
 
-    /// The groups that have offsets in the topics that move, with those offsets.
-    pub(super) async fn groups(&self) -> Result<Vec<Group>> {
-        let mut groups = groups::read(&self.pair.source, &self.pair.rules.groups).await?;
-        for group in &mut groups {
-            group
-                .offsets
-                .retain(|it, _| topics::is_chosen(&self.pair, &it.topic));
-        }
-        groups.retain(|group| !group.offsets.is_empty());
-        Ok(groups)
-    }
-
-    async fn configure(&self, board: &Board, look: &Look, stage: Stage) -> Result<()> {
-        let routes = topics::prepare(&self.pair, board, &look.listed, Some(stage)).await?;
-        routes.into_iter().try_for_each(|route| route.map(drop))
-    }
-
-    /// Returns the number of records, or fails if the clusters differ.
-    async fn compare(&self, progress: &dyn Fn(Progress)) -> Result<u64> {
-        let told = |done_count, count| progress(Progress::Comparing { done_count, count });
-        let mut same_count = 0;
-        for verified in verify(&self.pair, |_topic| true, told).await? {
-            let findings = verified.findings?;
-            let difference = match findings.missing {
-                Some(offset) => format!("the copy lacks the record at offset {offset}"),
-                None if findings.lag > 0 => format!("{} offsets are not copied", findings.lag),
-                None if findings.extra_count > 0 => {
-                    format!("the copy has {} more records", findings.extra_count)
-                }
-                None => {
-                    same_count += findings.same_count;
-                    continue;
-                }
+    /// Waits until all is copied, no group has members in either cluster, no transaction is open, and nothing has been
+    /// written for a while.
+    async fn wait_until_idle(&self, quiet_for: Duration) -> IdleSource {
+        let (pair, board) = (&self.migration.pair, self.board);
+        let (mut ends, mut since) = (Vec::new(), Instant::now());
+        let mut written_to = None;
+        loop {
+            let read = async {
+                let (snapshot, groups) = self.read_source().await?;
+                let active = self.migration.active_in_target(&groups).await?;
+                Ok((snapshot, groups, active))
             };
-            return Err(Error::State(format!(
-                "{} differs: {difference}",
-                verified.partition
-            )));
-        }
-        Ok(same_count)
-    }
-
-    /// A limit that the target has already stays.
-    async fn copy_quotas(&self) -> Result<usize> {
-        let target = &self.pair.target;
-        let (here, there) = (quotas(&self.pair.source).await?, quotas(target).await?);
-        for (clients, kind, limit) in here.quotas.iter() {
-            if there.quotas.get(clients, kind).is_none() {
-                let altered = target
-                    .admin
-                    .alter_quota(clients, &[(kind, Some(limit))], false)
-                    .await;
-                altered.map_err(target.blame())?;
+            if let Some((snapshot, groups, active)) =
+                board.on_outcome(SUBJECT, Box::pin(read).await)
+            {
+                if snapshot.ends != ends {
+                    let mut both = snapshot.ends.iter().zip(&ends);
+                    let changed = both.find(|(now, before)| now != before);
+                    written_to = changed.map(|(now, _)| Arc::clone(&now.0.topic));
+                    (ends, since) = (snapshot.ends.clone(), Instant::now());
+                }
+                if snapshot.open_transaction().is_some() {
+                    let admitted = gate::admit_markers(pair, &snapshot.listed).await;
+                    board.on_outcome("letting a transaction end", admitted);
+                }
+                let (is_quiet, left_count) =
+                    (since.elapsed() >= quiet_for, snapshot.left_count(board));
+                let producers = written_to
+                    .as_ref()
+                    .filter(|_| !is_quiet && left_count < BEHIND_MAX);
+                (self.progress)(if let Some(topic) = producers {
+                    Progress::Waiting(format!("the producers of {topic} to stop"))
+                } else if left_count > 0 {
+                    Progress::Copying { left_count }
+                } else if let Some(group) = groups.iter().find(|group| group.has_members) {
+                    Progress::Waiting(format!("the members of group {} to stop", group.name))
+                } else if let Some(name) = active.first() {
+                    Progress::Waiting(format!("the members of group {name} in the target to stop"))
+                } else if let Some(partition) = snapshot.open_transaction() {
+                    Progress::Waiting(format!("a transaction in {partition} to end"))
+                } else if !is_quiet {
+                    Progress::Waiting("the source to stay quiet".to_owned())
+                } else {
+                    return IdleSource { snapshot, groups };
+                });
             }
+            sleep(LOOK_EVERY).await;
         }
-        Ok(here.quotas.iter().count())
-    }
-}
-
-/// Brokers before 2.6 do not tell their quotas.
-pub(super) async fn quotas(side: &Side) -> Result<QuotaListing> {
-    match side.admin.describe_quotas(&QuotaFilter::default()).await {
-        Err(client::Error::Unsupported { .. }) => Ok(QuotaListing::default()),
-        listing => listing.map_err(side.blame()),
     }
 }

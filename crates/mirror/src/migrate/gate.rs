@@ -1,47 +1,61 @@
 //! Closes the topics of the source, so that no record is acknowledged there after the last one was copied.
 //!
-//! A topic with `max.message.bytes=0` refuses every batch, with any `acks`, and needs no authorizer for it. It also refuses
-//! the marker of a transaction, and Kafka's coordinator does not send that again. So the limit is first the size of a
-//! marker, until no transaction is open. The former limit is not lost: the copy has it.
+//! A topic with `max.message.bytes=0` rejects every batch, with any `acks`, and needs no authorizer for it. It also rejects
+//! transaction markers, and Kafka's coordinator does not retry them. So the limit is first the size of a marker, until no
+//! transaction is open. The former limit is written to the ledger before the first change.
 
 use client::admin::{AlterOp, ConfigEntry, ConfigSource};
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{StreamExt as _, stream};
 
+use super::ledger::{self, FormerSizeLimit, MigrationLedger};
 use crate::board::Board;
 use crate::settings::Choice;
-use crate::topics::configs::{CLOSED, NARROW, SIZE_LIMIT, value};
+use crate::topics::configs::{CLOSED, NARROW, NO_SIZE_LIMIT, SIZE_LIMIT, own_value, value};
 use crate::topics::{self, Listed};
-use crate::{Pair, Result, Side};
+use crate::{Error, Pair, Result, Side};
 
-/// Topics that are changed at the same time.
-const AT_ONCE: usize = 32;
+/// Topics whose settings are changed at the same time.
+pub(super) const AT_ONCE: usize = 32;
 
 /// What was opened.
 #[derive(Clone, Debug, Default)]
 pub struct Reopened {
     /// Topics that were closed.
     pub count: usize,
-    /// Those of them that have the brokers' limit now, because no copy could tell their own.
+    /// Those of them that have the brokers' limit now, because their former limit is unknown.
     pub without_limit: Vec<String>,
 }
 
-/// Narrows the topics that are open; if there is none, closes the narrow ones. Returns how many have changed. Their
-/// copies must have their settings.
+/// Narrows the topics that are open; if there is none, closes the narrow ones. Returns how many have changed.
 pub(super) async fn close_further(pair: &Pair, listed: &[Listed], board: &Board) -> Result<usize> {
-    let (mut open, mut narrow) = (Vec::new(), Vec::new());
-    for (name, entries) in describe(&pair.source, topics::source_names(listed)).await? {
-        match value(&entries, SIZE_LIMIT) {
+    let (mut open, mut narrow, mut entries) = (Vec::new(), Vec::new(), Vec::new());
+    for (name, configs) in describe(&pair.source, topics::source_names(listed)).await? {
+        match value(&configs, SIZE_LIMIT) {
             Some(CLOSED) => {}
             Some(NARROW) => narrow.push((name, AlterOp::Set(CLOSED.to_owned()))),
             _ => {
-                if let Some(limit) = own_limit(&entries) {
+                if let Some(limit) = own_value(&configs, SIZE_LIMIT) {
                     board.tell(format!("{name} had {SIZE_LIMIT}={limit} in the source"));
                 }
+                entries.extend(limit_of(&configs).map(|limit| ledger::size_limit(&name, &limit)));
                 open.push((name, AlterOp::Set(NARROW.to_owned())));
             }
         }
     }
+    ledger::write(pair, entries).await?;
     alter(&pair.source, if open.is_empty() { narrow } else { open }).await
+}
+
+/// The errors that closing these topics would meet. Nothing is changed.
+pub(super) async fn rehearse(source: &Side, names: &[String]) -> Vec<Error> {
+    for limit in [NARROW, CLOSED] {
+        let set = |name: &String| (name.clone(), AlterOp::Set(limit.to_owned()));
+        let errors = try_alter(source, names.iter().map(set).collect(), true).await;
+        if !errors.is_empty() {
+            return errors;
+        }
+    }
+    Vec::new()
 }
 
 /// Makes closed topics narrow again.
@@ -54,10 +68,10 @@ pub(super) async fn admit_markers(pair: &Pair, listed: &[Listed]) -> Result<usiz
     alter(&pair.source, changes.collect()).await
 }
 
-/// Gives closed and narrow topics the limit of their copies.
+/// Gives closed and narrow topics their former limit, which only the target knows.
 pub(super) async fn open(
     source: &Side,
-    target: Option<&Side>,
+    target: Option<(&Side, &MigrationLedger)>,
     choice: &Choice,
 ) -> Result<Reopened> {
     let all = source.client().all_topics().await.map_err(source.blame())?;
@@ -65,18 +79,22 @@ pub(super) async fn open(
     let described = describe(source, chosen.map(ToString::to_string).collect())
         .await?
         .into_iter();
-    let closed = described.filter(|(_, it)| matches!(value(it, SIZE_LIMIT), Some(CLOSED | NARROW)));
+    let closed = described.filter(|(_, entries)| is_closed(entries));
     let names: Vec<String> = closed.map(|(name, _)| name).collect();
     let mut copies = match target {
-        Some(target) => topics::describe(target, names.clone()).await?.into_iter(),
+        Some((target, _)) => topics::describe(target, names.clone()).await?.into_iter(),
         None => Vec::new().into_iter(),
     };
     let (mut changes, mut without_limit) = (Vec::new(), Vec::new());
     for name in names {
-        let copy = copies.next().and_then(Result::ok);
-        without_limit.extend(copy.is_none().then(|| name.clone()));
-        let limit = copy.as_deref().and_then(own_limit).map(str::to_owned);
-        changes.push((name, limit.map_or(AlterOp::Delete, AlterOp::Set)));
+        let copy = copies.next().and_then(Result::ok).unwrap_or_default();
+        let former = target.and_then(|(_, ledger)| former_limit(ledger, &name, &copy));
+        without_limit.extend(former.is_none().then(|| name.clone()));
+        let own = former.filter(|limit| limit.is_own);
+        changes.push((
+            name,
+            own.map_or(AlterOp::Delete, |limit| AlterOp::Set(limit.value)),
+        ));
     }
     without_limit.sort();
     let count = alter(source, changes).await?;
@@ -86,12 +104,48 @@ pub(super) async fn open(
     })
 }
 
-fn own_limit(entries: &[ConfigEntry]) -> Option<&str> {
-    let is_own = |it: &&ConfigEntry| it.name == SIZE_LIMIT && it.source == ConfigSource::Topic;
-    entries.iter().find(is_own)?.value.as_deref()
+pub(super) fn is_closed(entries: &[ConfigEntry]) -> bool {
+    matches!(value(entries, SIZE_LIMIT), Some(CLOSED | NARROW))
 }
 
-async fn describe(side: &Side, names: Vec<String>) -> Result<Vec<(String, Vec<ConfigEntry>)>> {
+/// The limit that a closed topic had. Version 0.2.0 kept it only as the limit of the copy.
+pub(super) fn former_limit(
+    ledger: &MigrationLedger,
+    topic: &str,
+    copy: &[ConfigEntry],
+) -> Option<FormerSizeLimit> {
+    let of_copy = || limit_of(copy).filter(|limit| limit.value != NO_SIZE_LIMIT);
+    ledger.size_limits.get(topic).cloned().or_else(of_copy)
+}
+
+/// The settings of a source topic as they were before it was closed. An unknown limit counts as the target's default.
+pub(super) fn before_closing(
+    source: &[ConfigEntry],
+    former: Option<FormerSizeLimit>,
+) -> Vec<ConfigEntry> {
+    let mut entries = source.to_vec();
+    let limit = entries.iter_mut().find(|entry| entry.name == SIZE_LIMIT);
+    if let Some(entry) = limit.filter(|_| is_closed(source)) {
+        if !former.as_ref().is_some_and(|limit| limit.is_own) {
+            entry.source = ConfigSource::Default;
+        }
+        entry.value = former.map(|limit| limit.value);
+    }
+    entries
+}
+
+fn limit_of(entries: &[ConfigEntry]) -> Option<FormerSizeLimit> {
+    Some(FormerSizeLimit {
+        value: value(entries, SIZE_LIMIT)?.to_owned(),
+        is_own: own_value(entries, SIZE_LIMIT).is_some(),
+    })
+}
+
+/// The settings of these topics with their names. Fails if one of them cannot be described.
+pub(super) async fn describe(
+    side: &Side,
+    names: Vec<String>,
+) -> Result<Vec<(String, Vec<ConfigEntry>)>> {
     let described = topics::describe(side, names.clone()).await?;
     let named = names.into_iter().zip(described);
     named.map(|(name, entries)| Ok((name, entries?))).collect()
@@ -99,13 +153,23 @@ async fn describe(side: &Side, names: Vec<String>) -> Result<Vec<(String, Vec<Co
 
 async fn alter(side: &Side, changes: Vec<(String, AlterOp)>) -> Result<usize> {
     let count = changes.len();
+    let errors = try_alter(side, changes, false).await;
+    errors.into_iter().next().map_or(Ok(count), Err)
+}
+
+async fn try_alter(
+    side: &Side,
+    changes: Vec<(String, AlterOp)>,
+    validates_only: bool,
+) -> Vec<Error> {
     let altering = stream::iter(changes).map(async |(name, operation)| {
         let (resource, change) = (
             topics::resource(&name),
             [(SIZE_LIMIT.to_owned(), operation)],
         );
-        side.admin.alter_configs(&resource, &change, false).await
+        let altered = side.admin.alter_configs(&resource, &change, validates_only);
+        altered.await.map_err(side.blame()).err()
     });
-    let altered = altering.buffer_unordered(AT_ONCE).try_collect::<()>().await;
-    altered.map(|()| count).map_err(side.blame())
+    let errors: Vec<_> = altering.buffered(AT_ONCE).collect().await;
+    errors.into_iter().flatten().collect()
 }

@@ -1,42 +1,47 @@
 //! Moves a cluster that is in use: one flow in which everything keeps its name, and a cut-over that ends it.
 //!
 //! ```text
-//! copy ─▶ caught up ─▶ clients stop ─▶ source closed ─▶ the rest ─▶ compared ─▶ offsets, settings, rules ─▶ done
-//!  └──── may be interrupted at any point, and run again ─────────────────────────────────────────────────┘
+//! preflight ─▶ copy ─▶ trim, compare ─▶ clients stop ─▶ preflight, trim, compare, offsets ─▶ source closed ─┐
+//!                ▲            │                                                                             │
+//!                └─ differs ◀─┘     done ◀─ settings, quotas, ACLs ◀─ the same for what has changed since ◀─┘
 //! ```
+//!
+//! A run may be interrupted at any point, and the next one resumes it.
 
+mod access;
+mod copies;
 mod cut_over;
 mod gate;
+mod ledger;
+mod offsets;
 mod plan;
+mod settings;
+mod snapshot;
 
-use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Client, IsolationLevel, OffsetSpec};
-use serde_json::{Value, json};
-use tokio::time::sleep;
+use client::{Client, IsolationLevel};
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use types::{Offset, TopicPartition};
 
 use crate::board::Board;
 use crate::flow::{Seat, Work};
-use crate::formats::Position;
-use crate::journal::{self, Past, Pen};
-use crate::pair::partitions_of;
-use crate::records::Item;
+use crate::journal::{self, Past};
 use crate::settings::names::{Naming, Renamed};
 use crate::settings::{Choice, OwnTopics, Patterns, Purpose, Rules};
-use crate::topics::{self, Listed};
-use crate::{Error, Listener, Pair, Result, Side};
+use crate::{Error, Listener, Pair, Result, Side, topics};
 pub use cut_over::{CutOver, Summary};
 pub use gate::Reopened;
+use ledger::MigrationLedger;
 pub use plan::Plan;
+use snapshot::SourceSnapshot;
 
-/// The topic of positions says under this name which topics have moved. Kafka Connect would take it for a connector that
-/// it does not run.
-const MOVED: &str = "RaudalMigration";
 const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// How often the flow lists the topics, and how often it syncs their settings.
+const REFRESH_EVERY: Duration = Duration::from_secs(2);
+const SYNC_CONFIGS_EVERY: Duration = Duration::from_secs(30);
 
 /// Where a migration is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,8 +88,8 @@ pub(crate) fn rules(source_alias: &str, topics: Choice, groups: Choice) -> Rules
             are_syncs_in_target: true,
             ..OwnTopics::of(source_alias)
         },
-        refresh_topics: Some(Duration::from_secs(2)),
-        sync_configs: Some(Duration::from_secs(30)),
+        refresh_topics: Some(REFRESH_EVERY),
+        sync_configs: Some(SYNC_CONFIGS_EVERY),
         sync_acls: None,
         emit_heartbeats: None,
         emit_checkpoints: None,
@@ -93,7 +98,7 @@ pub(crate) fn rules(source_alias: &str, topics: Choice, groups: Choice) -> Rules
 }
 
 impl Migration {
-    /// A move of these topics and groups. Without `copies_acls` the rules of access stay behind.
+    /// A move of these topics and groups. Without `copies_acls` the ACLs stay behind.
     #[must_use]
     pub fn new(
         source: Client,
@@ -121,7 +126,7 @@ impl Migration {
     /// have no obstacles.
     ///
     /// # Errors
-    /// The copying cannot begin, or the cut-over has failed. Running it again goes on from there.
+    /// The copying cannot begin, or the cut-over has failed. Running it again resumes it.
     pub async fn run(
         &self,
         cut_over: Option<CutOver>,
@@ -136,18 +141,24 @@ impl Migration {
         let running = async {
             seat.take(&board).await?;
             // The process that this one has waited for may have finished the move.
-            if let Some(topic) = self.moved().await?.first() {
+            let (moved, lost) = self
+                .moved(&MigrationLedger::read(&self.pair).await?)
+                .await?;
+            if let Some(topic) = moved.first() {
                 return Err(Error::State(format!("{topic} has moved already")));
             }
+            self.record_moved(&lost, false).await?;
             let moving = async {
+                settings::record(&self.pair).await?;
+                if let Some(cut_over) = cut_over {
+                    return Box::pin(self.cut_over(cut_over, &mut work, &board, progress)).await;
+                }
                 let started = work.insert(Work::start(&self.pair, &board).await?);
-                let Some(cut_over) = cut_over else {
-                    return Err(tokio::select! {
-                        error = started.failed() => error,
-                        never = self.follow(&board, progress) => match never {},
-                    });
-                };
-                Box::pin(self.cut_over(cut_over, &mut work, &board, progress)).await
+                tokio::select! {
+                    error = started.failed() => Err(error),
+                    never = Box::pin(self.tend_settings(&board)) => match never {},
+                    never = self.follow(&board, progress) => match never {},
+                }
             };
             tokio::select! {
                 moved = moving => moved,
@@ -169,107 +180,60 @@ impl Migration {
     /// # Errors
     /// A cluster cannot be reached, or refuses.
     pub async fn reopen(&self) -> Result<Reopened> {
-        let pair = &self.pair;
-        let reopened = gate::open(&pair.source, Some(&pair.target), &pair.rules.topics).await?;
-        self.note_moved(&self.moved().await?, false).await?;
+        let (pair, ledger) = (&self.pair, MigrationLedger::read(&self.pair).await?);
+        let target = Some((&pair.target, &ledger));
+        let reopened = gate::open(&pair.source, target, &pair.rules.topics).await?;
+        let (moved, lost) = self.moved(&ledger).await?;
+        self.record_moved(&[moved, lost].concat(), false).await?;
         Ok(reopened)
     }
 
-    /// Tells how much is left, for as long as it is polled.
-    async fn follow(&self, board: &Board, progress: &dyn Fn(Progress)) -> std::convert::Infallible {
+    /// Reports how much is left, for as long as it is polled.
+    async fn follow(&self, board: &Board, progress: &dyn Fn(Progress)) -> Infallible {
         loop {
-            // The flow tells what is wrong with a cluster.
-            if let Ok(look) = self.look(board).await {
-                progress(Progress::Copying {
-                    left_count: look.left_count,
-                });
+            // The flow reports what is wrong with a cluster.
+            if let Ok(snapshot) = SourceSnapshot::take(&self.pair).await {
+                let left_count = snapshot.left_count(board);
+                progress(Progress::Copying { left_count });
             }
             sleep(LOOK_EVERY).await;
         }
     }
 
-    async fn look(&self, board: &Board) -> Result<Look> {
-        let listed = topics::list(&self.pair).await?;
-        let partitions: Vec<_> = listed
-            .iter()
-            .flat_map(|it| partitions_of(&it.source))
-            .collect();
-        let ends = async |isolation_level| {
-            let found = self
-                .pair
-                .source
-                .offsets(&partitions, OffsetSpec::Latest, isolation_level);
-            let found = found.await?.into_iter().map(|(key, end)| Ok((key, end?)));
-            found.collect::<Result<Vec<_>>>()
-        };
-        let stable = ends(IsolationLevel::ReadCommitted).await?;
-        let ends = ends(IsolationLevel::ReadUncommitted).await?;
-        let mut both = stable.iter().zip(&ends);
-        let open = both
-            .find(|(stable, end)| stable.1 < end.1)
-            .map(|(it, _)| it.0.clone());
-        // A partition counts as one offset at least until it has been compared with its copy.
-        let left = stable
-            .iter()
-            .map(|(partition, end)| match board.copied_end(partition) {
-                Some(copied_end) => (end - copied_end).max(0),
-                None => {
-                    let stored = board.track(partition, |it| {
-                        it.position.as_ref().map(Position::copied_end)
-                    });
-                    (end - stored.unwrap_or(0)).max(1)
+    /// Does the part of the settings that the flow does not do, for as long as it is polled.
+    async fn tend_settings(&self, board: &Board) -> Infallible {
+        let (pair, mut recorded_at) = (&self.pair, Instant::now());
+        loop {
+            sleep(REFRESH_EVERY).await;
+            let Ok(listed) = topics::list(pair).await else {
+                continue;
+            };
+            let tended = async {
+                settings::admit_rejected(pair, board, &listed).await?;
+                if recorded_at.elapsed() >= SYNC_CONFIGS_EVERY {
+                    settings::record(pair).await?;
+                    recorded_at = Instant::now();
                 }
-            });
-        Ok(Look {
-            left_count: left.sum(),
-            open,
-            ends,
-            listed,
-        })
+                Ok(())
+            };
+            board.on_outcome("topic settings", tended.await);
+        }
     }
 
-    /// The chosen topics whose cut-over is done, by name.
-    async fn moved(&self) -> Result<Vec<String>> {
-        let mut moved = BTreeSet::new();
-        let see = |item: Item| {
-            let key = item
-                .record
-                .key
-                .and_then(|key| serde_json::from_slice::<Value>(&key).ok());
-            let key = key.filter(|key| key[0] == MOVED);
-            let value = item
-                .record
-                .value
-                .and_then(|it| serde_json::from_slice::<Value>(&it).ok());
-            if let Some(topic) = key.as_ref().and_then(|key| key[1]["topic"].as_str()) {
-                match value.is_some_and(|value| value["moved"] == true) {
-                    true => moved.insert(topic.to_owned()),
-                    false => moved.remove(topic),
-                };
-            }
-        };
-        journal::read(
-            &self.pair.target,
-            &self.pair.rules.own_topics.positions,
-            see,
-        )
-        .await?;
-        Ok(moved
-            .into_iter()
-            .filter(|it| topics::is_chosen(&self.pair, it))
-            .collect())
+    /// The chosen topics whose cut-over is done, by name: those that the target has, and those that were deleted there since.
+    async fn moved(&self, ledger: &MigrationLedger) -> Result<(Vec<String>, Vec<String>)> {
+        let target = &self.pair.target;
+        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let moved = ledger.moved.iter();
+        let moved =
+            moved.filter(|(name, has_moved)| **has_moved && topics::is_chosen(&self.pair, name));
+        let names = moved.map(|(name, _)| name.clone());
+        Ok(names.partition(|name| there.topics.contains_key(name.as_str())))
     }
 
-    async fn note_moved(&self, topics: &[String], has_moved: bool) -> Result<()> {
-        let entry = |topic| {
-            let (key, value) = (
-                json!([MOVED, {"topic": topic}]),
-                json!({"moved": has_moved}),
-            );
-            (key.to_string().into(), value.to_string().into())
-        };
-        let pen = Pen::new(&self.pair.target, &self.pair.rules.own_topics.positions)?;
-        pen.write(topics.iter().map(entry).collect()).await
+    async fn record_moved(&self, topics: &[String], has_moved: bool) -> Result<()> {
+        let entries = topics.iter().map(|topic| ledger::moved(topic, has_moved));
+        ledger::write(&self.pair, entries.collect()).await
     }
 }
 
@@ -279,14 +243,4 @@ impl Migration {
 /// The source cannot be reached, or refuses.
 pub async fn reopen_alone(source: Client, topics: &Choice) -> Result<Reopened> {
     gate::open(&Side::new("kafka", source), None, topics).await
-}
-
-/// The source at one moment.
-struct Look {
-    listed: Vec<Listed>,
-    /// The high watermark of each partition.
-    ends: Vec<(TopicPartition, Offset)>,
-    /// A partition with an open transaction.
-    open: Option<TopicPartition>,
-    left_count: i64,
 }

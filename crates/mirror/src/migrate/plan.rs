@@ -1,120 +1,263 @@
-//! What a migration would move, what it would leave behind, and what stands in its way. Nothing is changed.
+//! The preflight of a migration: what it would move, what it would leave behind, and what would make it fail. Nothing is
+//! changed. `kcli migrate plan` prints it, every run begins with it, and a cut-over repeats it just before it closes the source.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use client::IsolationLevel;
-use client::admin::GroupType;
-use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
-use types::{Offset, TopicPartition};
+use client::admin::{GroupType, NewTopic};
+use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read, Write};
+use types::{SCHEMAS_TOPIC, TopicPartition};
 
-use super::Migration;
-use super::cut_over::quotas;
-use crate::copy::Family;
-use crate::records::Batches as _;
-use crate::stretch::Stretch;
-use crate::topics::{self, PlannedTopic};
-use crate::{Result, acls, groups, journal};
+use super::copies::{self, Positions};
+use super::ledger::MigrationLedger;
+use super::snapshot::SourceSnapshot;
+use super::{Migration, access, gate, settings};
+use crate::groups::{self, OFFSETS_TOPIC, offline_partitions};
+use crate::topics::{self, Listed, PlannedTopic, configs};
+use crate::{Result, Side, acls, journal};
+
+/// The leaders of its partitions are the transaction coordinators. One that is offline may have written only some markers of
+/// a transaction, for example those of the records and not that of the offsets.
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// The result of looking at both clusters.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Plan {
     /// The topics, by name.
     pub topics: Vec<PlannedTopic>,
-    /// The groups with offsets in them, and whether each has members now.
+    /// The copies that a cut-over deletes, because their topic was deleted in the source.
+    pub deleted_topics: Vec<String>,
+    /// The groups with offsets in the topics, and whether each has members in one of the clusters now.
     pub groups: Vec<(String, bool)>,
-    /// Rules of access.
+    /// ACLs.
     pub acl_count: usize,
     /// Limits of quotas.
     pub quota_count: usize,
-    /// What does not move, or moves changed.
+    /// What does not move, moves changed, or makes the cut-over wait.
     pub remarks: Vec<String>,
     /// Why the migration cannot run.
     pub obstacles: Vec<String>,
+    /// Why it can copy, but cannot end.
+    pub cut_over_obstacles: Vec<String>,
+}
+
+impl Plan {
+    /// Why a cut-over cannot run.
+    #[must_use]
+    pub fn all_obstacles(&self) -> Vec<String> {
+        [&self.obstacles[..], &self.cut_over_obstacles[..]].concat()
+    }
+
+    /// Turns a denied request into an obstacle, so that the other checks still run.
+    fn unless_denied<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
+        match result {
+            Err(error) if access::is_denied(&error) => {
+                self.cut_over_obstacles.push(error.to_string());
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
 }
 
 impl Migration {
-    /// Looks at both clusters.
+    /// Looks at both clusters. Without `closes_source` the source's topics need not accept the change that closes them.
     ///
     /// # Errors
-    /// A cluster cannot be reached, or does not tell.
-    pub async fn plan(&self) -> Result<Plan> {
-        let (groups, quotas) = (self.groups().await?, quotas(&self.pair.source).await?);
+    /// A cluster cannot be reached, or a request fails for another reason than a missing permission.
+    pub async fn plan(&self, closes_source: bool) -> Result<Plan> {
+        let pair = &self.pair;
         let mut plan = Plan {
-            topics: topics::plan(&self.pair).await?,
-            groups: groups
-                .into_iter()
-                .map(|it| (it.name, it.has_members))
-                .collect(),
-            acl_count: 0,
-            quota_count: quotas.quotas.iter().count(),
-            remarks: Vec::new(),
-            obstacles: Vec::new(),
+            topics: topics::plan(pair).await?,
+            ..Plan::default()
         };
-        if quotas.unknown_count > 0 {
-            plan.remarks.push(format!(
-                "quotas of unknown kinds stay behind: {}",
-                quotas.unknown_count
-            ));
-        }
-        match &self.moved().await?[..] {
-            [] => self.check_topics(&mut plan).await?,
-            [first, more @ ..] => plan.obstacles.push(format!(
+        let (listed, ledger) = (
+            topics::list(pair).await?,
+            MigrationLedger::read(pair).await?,
+        );
+        let (moved, lost) = self.moved(&ledger).await?;
+        if let [first, more @ ..] = &moved[..] {
+            plan.obstacles.push(format!(
                 "the cut-over of {first} and {} more topics is done; leave them out, or `kcli migrate reopen` takes it back",
                 more.len()
-            )),
+            ));
         }
+        for name in lost
+            .iter()
+            .filter(|name| listed.iter().any(|topic| topic.remote == **name))
+        {
+            plan.remarks.push(format!(
+                "{name} was deleted in the target after its cut-over, and is copied again"
+            ));
+        }
+        let is_online = self.check_leaders(&mut plan, &listed).await?;
+        let is_permitted = self.check_permissions(&mut plan, &listed).await?;
+        if moved.is_empty() {
+            let positions =
+                journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+            self.check_settings(&mut plan, &listed, (&ledger, &positions))
+                .await?;
+            if is_permitted {
+                self.check_copies(&mut plan, &listed, (&ledger, &positions))
+                    .await?;
+            }
+        }
+        if closes_source {
+            let errors = gate::rehearse(&pair.source, &topics::source_names(&listed)).await;
+            let obstacles = errors.iter().map(|error| {
+                format!("a topic cannot be closed: {error}; allow ALTER_CONFIGS on it, or add --leave-open")
+            });
+            plan.cut_over_obstacles.extend(obstacles);
+        }
+        if is_online && is_permitted {
+            let snapshot = SourceSnapshot::take(pair).await?;
+            plan.remarks
+                .extend(snapshot.open_transaction().map(|partition| {
+                    format!("{partition} has an open transaction; the cut-over waits until it ends")
+                }));
+        }
+        Box::pin(self.check_groups(&mut plan)).await?;
         self.check_acls(&mut plan).await?;
-        self.check_the_rest(&mut plan).await?;
+        self.check_quotas(&mut plan).await?;
+        self.check_users(&mut plan).await;
         Ok(plan)
     }
 
-    async fn check_topics(&self, plan: &mut Plan) -> Result<()> {
-        let pair = &self.pair;
-        let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
-        for topic in &plan.topics {
-            let name = &topic.name;
-            plan.obstacles
-                .extend(topic.obstacle.as_ref().map(|why| format!("{name}: {why}")));
-            if topic.existing_count > topic.partition_count {
-                plan.obstacles.push(format!(
-                    "{name} has {} partitions in the target and {} in the source, so keys would go elsewhere; delete \
-                     it in the target",
-                    topic.existing_count, topic.partition_count
-                ));
-            }
-            let source_id = pair
-                .source
-                .client()
-                .cluster()
-                .topics
-                .get(name.as_str())
-                .map(|it| it.id.to_string());
-            for index in (0..).take(topic.existing_count) {
-                let partition = TopicPartition::new(name.as_str(), index);
-                let position = positions.get(&partition);
-                let copied_id = position.and_then(|it| it.source_id.as_ref());
-                let is_former = copied_id.is_some_and(|id| Some(id) != source_id.as_ref());
-                let from = position.filter(|_| !is_former).and_then(|it| it.target_end);
-                if self
-                    .has_other_records(&partition, from.unwrap_or(0), is_former)
-                    .await?
-                {
-                    plan.obstacles.push(format!(
-                        "{name} has records in the target; delete it there, or leave it out"
-                    ));
-                    break;
-                }
-            }
-            if !topic.refused_keys.is_empty() {
-                plan.remarks.push(format!(
-                    "{name} moves without {}",
-                    topic.refused_keys.join(", ")
-                ));
-            }
+    /// Returns whether all partitions of the source's topics have a leader. [`Self::check_groups`] covers the source's
+    /// group coordinators.
+    async fn check_leaders(&self, plan: &mut Plan, listed: &[Listed]) -> Result<bool> {
+        let (source, target) = (&self.pair.source, &self.pair.target);
+        let here = source.client().all_topics().await.map_err(source.blame())?;
+        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let names = || listed.iter().map(|topic| topic.remote.as_str());
+        let of_topics = offline_partitions(&here, names());
+        let is_online = of_topics.is_none();
+        let problems = [
+            (source, of_topics),
+            (source, offline_partitions(&here, [TRANSACTIONS_TOPIC])),
+            (
+                target,
+                offline_partitions(&there, names().chain([OFFSETS_TOPIC])),
+            ),
+        ];
+        for (side, problem) in problems {
+            let obstacle = problem.map(|why| format!("{}: {why}", side.alias));
+            plan.cut_over_obstacles.extend(obstacle);
         }
-        let has_fewer = |it: &&PlannedTopic| {
-            usize::try_from(it.replication_factor).is_ok_and(|n| n < it.source_replica_count)
+        Ok(is_online)
+    }
+
+    /// Returns whether the topics can be read in both clusters and written in the target.
+    async fn check_permissions(&self, plan: &mut Plan, listed: &[Listed]) -> Result<bool> {
+        let (pair, names) = (&self.pair, topics::source_names(listed));
+        let (source, target) = (&pair.source, &pair.target);
+        let own = [
+            pair.rules.own_topics.positions.clone(),
+            pair.offset_syncs().1,
+        ];
+        let is_growing =
+            |topic: &&PlannedTopic| (1..topic.partition_count).contains(&topic.existing_count);
+        let growing = plan.topics.iter().filter(is_growing);
+        let growing: Vec<String> = growing.map(|topic| topic.name.clone()).collect();
+        let needs: [(&Side, &[String], &[Operation]); 4] = [
+            (source, &names, &[Read]),
+            (
+                target,
+                &names,
+                &[Read, Write, DescribeConfigs, AlterConfigs],
+            ),
+            (target, &growing, &[Operation::Alter]),
+            (target, &own, &[Read, Write]),
+        ];
+        let known_count = plan.obstacles.len();
+        for (side, names, operations) in needs {
+            plan.obstacles
+                .extend(access::missing_on_topics(side, names, operations).await?);
+        }
+        let is_permitted = plan.obstacles.len() == known_count;
+        // The cut-over deletes records that the source has deleted.
+        let missing = access::missing_on_topics(target, &names, &[Delete]).await?;
+        plan.cut_over_obstacles.extend(missing);
+        let there = target.client().all_topics().await.map_err(target.blame())?;
+        let absent = own
+            .into_iter()
+            .filter(|name| !there.topics.contains_key(name.as_str()));
+        let new = absent.map(|name| NewTopic {
+            name,
+            replication_factor: Some(1),
+            ..NewTopic::default()
+        });
+        let errors = topics::create(target, &Vec::from_iter(new), true).await?;
+        let denied = errors.values().filter(|error| access::is_denied(error));
+        plan.obstacles.extend(denied.map(ToString::to_string));
+        Ok(is_permitted)
+    }
+
+    async fn check_settings(
+        &self,
+        plan: &mut Plan,
+        listed: &[Listed],
+        (ledger, positions): (&MigrationLedger, &Positions),
+    ) -> Result<()> {
+        let pair = &self.pair;
+        let there = pair.target.client().cluster();
+        let has_schemas = there.topics.contains_key(SCHEMAS_TOPIC)
+            || listed.iter().any(|topic| topic.remote == SCHEMAS_TOPIC);
+        for (topic, settings) in listed
+            .iter()
+            .zip(settings::plan(pair, ledger, listed).await?)
+        {
+            let name = &topic.remote;
+            let found = plan
+                .topics
+                .binary_search_by(|planned| planned.name.cmp(name));
+            let Some(planned) = found.ok().and_then(|index| plan.topics.get_mut(index)) else {
+                continue;
+            };
+            let settings = match (&planned.obstacle, settings) {
+                (None, Ok(settings)) => settings,
+                (Some(why), _) => {
+                    plan.obstacles.push(format!("{name}: {why}"));
+                    continue;
+                }
+                (None, Err(error)) => {
+                    plan.obstacles.push(format!("{name}: {error}"));
+                    continue;
+                }
+            };
+            planned
+                .refused_keys
+                .extend(settings.refused_keys.iter().cloned());
+            planned.configs =
+                configs::own_at(&settings.source, &pair.rules, configs::Stage::TakenOver);
+            planned.configs.extend(settings::required_by_registry(name));
+            planned
+                .configs
+                .retain(|key, _| !planned.refused_keys.contains(key));
+            let local = configs::own(&settings.source)
+                .map(|(key, _)| key)
+                .filter(|key| configs::is_local(key));
+            let left: Vec<&str> = planned
+                .refused_keys
+                .iter()
+                .map(String::as_str)
+                .chain(local)
+                .collect();
+            if !left.is_empty() {
+                plan.remarks
+                    .push(format!("{name} moves without {}", left.join(", ")));
+            }
+            let validates = |key: &&str| configs::value(&settings.source, key) == Some("true");
+            if !has_schemas && configs::VALIDATION.iter().any(validates) {
+                plan.remarks.push(format!(
+                    "{name} validates schemas, and the target has none; it rejects new records until {SCHEMAS_TOPIC} has moved too"
+                ));
+            }
+            plan.remarks
+                .extend(settings.remarks(pair, !is_filled_by_migration(topic, positions)));
+        }
+        let has_fewer = |topic: &&PlannedTopic| {
+            usize::try_from(topic.replication_factor)
+                .is_ok_and(|count| count < topic.source_replica_count)
         };
         if let count @ 1.. = plan.topics.iter().filter(has_fewer).count() {
             plan.remarks.push(format!(
@@ -124,87 +267,209 @@ impl Migration {
         Ok(())
     }
 
-    /// Whether a partition of the target has records from this offset on that are no copies. With `is_former` none is: the
-    /// source's topic was created again.
-    async fn has_other_records(
+    /// The cut-over repairs a copy that only the migration has written to. Any other topic is an obstacle.
+    async fn check_copies(
         &self,
-        partition: &TopicPartition,
-        from: Offset,
-        is_former: bool,
-    ) -> Result<bool> {
-        let (target, all) = (&self.pair.target, IsolationLevel::ReadUncommitted);
-        let bounds = target.bounds(partition, all).await?;
-        let mut batches = Stretch::new(target, partition, bounds.start.max(from)..bounds.end, all);
-        let family = Family::of(&self.pair.source.alias);
-        while let Some(batch) = batches.next_batch().await? {
-            if is_former || !family.has(batch.header.producer_id) {
-                return Ok(true);
+        plan: &mut Plan,
+        listed: &[Listed],
+        (ledger, positions): (&MigrationLedger, &Positions),
+    ) -> Result<()> {
+        let pair = &self.pair;
+        for topic in listed {
+            let (name, Some(copy)) = (&topic.remote, &topic.target) else {
+                continue;
+            };
+            let (count, copy_count) = (topic.source.partitions.len(), copy.partitions.len());
+            if copy_count > count && is_filled_by_migration(topic, positions) {
+                plan.remarks.push(format!(
+                    "{name} has more partitions in the target, so the cut-over copies it again"
+                ));
+            } else if copy_count > count {
+                plan.obstacles.push(format!(
+                    "{name} has {copy_count} partitions in the target and {count} in the source, so keys would go to other \
+                     partitions; delete it in the target"
+                ));
+            }
+            if copy
+                .partitions
+                .iter()
+                .any(|partition| !partition.has_leader())
+            {
+                plan.obstacles.push(format!(
+                    "{name} cannot be checked while it has an offline partition in the target"
+                ));
+            } else if copies::is_in_use(pair, positions, copy).await? {
+                plan.obstacles.push(format!(
+                    "{name} has records in the target; delete it there, or leave it out"
+                ));
             }
         }
-        Ok(false)
+        let orphans = copies::orphans(pair, ledger, positions, listed).await;
+        let (deleted, kept) = plan.unless_denied(orphans)?.unwrap_or_default();
+        for name in &deleted {
+            plan.remarks.push(format!(
+                "{name} was deleted in the source, so the cut-over deletes its copy; --exclude-topics keeps it"
+            ));
+        }
+        for name in kept {
+            plan.remarks.push(format!(
+                "{name} was deleted in the source; its copy stays, because it has been in use"
+            ));
+        }
+        let missing = access::missing_on_topics(&pair.target, &deleted, &[Delete]).await?;
+        plan.cut_over_obstacles.extend(missing);
+        plan.deleted_topics = deleted;
+        Ok(())
     }
 
-    async fn check_acls(&self, plan: &mut Plan) -> Result<()> {
-        if !self.copies_acls {
-            plan.remarks.push("rules of access stay behind".to_owned());
-            return Ok(());
-        }
-        let (all, unknown_count) = self.acls().await?;
-        plan.acl_count = all.len();
-        if unknown_count > 0 {
-            plan.obstacles.push(format!(
-                "rules of access that cannot be read: {unknown_count}; add --without-acls"
+    async fn check_groups(&self, plan: &mut Plan) -> Result<()> {
+        let (source, target, rules) = (&self.pair.source, &self.pair.target, &self.pair.rules);
+        let survey = groups::survey(source, &rules.groups).await?;
+        plan.cut_over_obstacles
+            .extend(survey.coordinator_error.as_ref().map(ToString::to_string));
+        for (name, error) in &survey.unreadable {
+            plan.cut_over_obstacles.push(format!(
+                "group {name} cannot be read: {error}; allow DESCRIBE on it, or leave it out with --groups"
             ));
         }
-        let (source, target) = (&self.pair.source, &self.pair.target);
-        let here = source.client().all_topics().await.map_err(source.blame())?;
-        let there = target.client().all_topics().await.map_err(target.blame())?;
-        let is_of_others = |name: &&Arc<str>| {
-            !here.topics.contains_key(*name)
-                && !name.starts_with('_')
-                && !self.pair.rules.naming.is_internal(name)
-        };
-        let others: Vec<&Arc<str>> = there.topics.keys().filter(is_of_others).collect();
-        let mut allowing = all.iter().filter(|acl| acl.permission == Permission::Allow);
-        let widening =
-            allowing.find_map(|acl| Some((acl, others.iter().find(|name| may_reach(acl, name))?)));
-        if let Some((acl, name)) = widening {
-            plan.obstacles.push(format!(
-                "the rule `{acl}` would also hold for {name}, which only the target has; add --without-acls"
-            ));
-        }
-        if plan.acl_count > 0 && acls::list(&self.pair.target).await?.is_none() {
-            plan.obstacles.push(
-                "the source has rules of access and the target has no authorizer; set authorizer.class.name there, or \
-                 add --without-acls"
+        if access::lacks_on_cluster(source, Operation::Describe).await? {
+            plan.remarks.push(
+                "the principal may not describe the source cluster, so only the groups and topics that it may describe move"
                     .to_owned(),
             );
+        }
+        let moving = self.moving_groups(survey.groups);
+        let active = self.active_in_target(&moving).await?;
+        for name in &active {
+            plan.remarks.push(format!(
+                "group {name} has members in the target; the cut-over waits until they stop"
+            ));
+        }
+        for group in moving {
+            let has_members = group.has_members || active.contains(&group.name);
+            plan.groups.push((group.name, has_members));
+        }
+        // A probe would time out at an offline coordinator.
+        let has_authorizer = !matches!(acls::list(target).await, Ok(None));
+        if has_authorizer
+            && offline_partitions(&target.client().cluster(), [OFFSETS_TOPIC]).is_none()
+        {
+            let own = &rules.own_topics;
+            let obstacle =
+                |name: &str| format!("{}: the principal needs READ on group {name}", target.alias);
+            if !access::may_commit(target, &own.group, &own.positions).await? {
+                plan.obstacles.push(obstacle(&own.group));
+            }
+            for (name, _) in &plan.groups {
+                if !access::may_commit(target, name, &own.positions).await? {
+                    plan.cut_over_obstacles.push(obstacle(name));
+                }
+            }
+        }
+        let listed = groups::list(source).await?;
+        let staying = listed
+            .iter()
+            .filter(|group| !rules.groups.has(&group.group_id));
+        if let count @ 1.. = staying.count() {
+            plan.remarks.push(format!(
+                "groups that stay, and whose offsets in these topics cannot follow later: {count}"
+            ));
+        }
+        let of_type = |wanted| {
+            listed
+                .iter()
+                .filter(|group| group.group_type == wanted)
+                .count()
+        };
+        if let count @ 1.. = of_type(GroupType::Share) {
+            plan.remarks
+                .push(format!("share groups stay behind: {count}"));
+        }
+        if let count @ 1.. = of_type(GroupType::Streams) {
+            plan.remarks.push(format!(
+                "groups of Kafka Streams that need group.protocol=classic from now on: {count}"
+            ));
         }
         Ok(())
     }
 
-    /// The source's rules, except those that name a topic or a group which stays; and how many cannot be read.
-    pub(super) async fn acls(&self) -> Result<(BTreeSet<Acl>, usize)> {
-        let (listing, rules) = (
-            acls::list(&self.pair.source).await?.unwrap_or_default(),
-            &self.pair.rules,
-        );
-        let moves = |acl: &Acl| match acl.resource {
-            _ if acl.pattern == PatternKind::Prefixed || &*acl.name == "*" => true,
-            ResourceKind::Topic => rules.topics.has(&acl.name),
-            ResourceKind::Group => rules.groups.has(&acl.name),
-            _ => true,
+    async fn check_acls(&self, plan: &mut Plan) -> Result<()> {
+        if !self.copies_acls {
+            plan.remarks.push("ACLs stay behind".to_owned());
+            return Ok(());
+        }
+        let (pair, target) = (&self.pair, &self.pair.target);
+        let (all, unknown_count) = match access::moving_acls(pair).await {
+            Err(error) if access::is_denied(&error) => {
+                plan.obstacles.push(format!(
+                    "{error}; allow DESCRIBE on the cluster, or add --without-acls"
+                ));
+                return Ok(());
+            }
+            listed => listed?,
         };
-        Ok((
-            listing.acls.into_iter().filter(moves).collect(),
-            listing.unknown_count,
-        ))
+        plan.acl_count = all.len();
+        if unknown_count > 0 {
+            plan.obstacles.push(format!(
+                "ACLs of unknown kinds: {unknown_count}; add --without-acls"
+            ));
+        }
+        if let Some((acl, name)) = access::widening(pair, &all).await? {
+            plan.obstacles.push(format!(
+                "the ACL `{acl}` would also apply to {name}, which only the target has; add --without-acls"
+            ));
+        }
+        if all.is_empty() {
+            return Ok(());
+        }
+        match plan.unless_denied(acls::list(target).await)? {
+            Some(None) => plan.obstacles.push(
+                "the source has ACLs and the target has no authorizer; set authorizer.class.name there, or add --without-acls"
+                    .to_owned(),
+            ),
+            Some(Some(existing))
+                if !all.is_subset(&existing.acls.iter().cloned().collect())
+                    && access::lacks_on_cluster(target, Operation::Alter).await? =>
+            {
+                plan.cut_over_obstacles.push(format!(
+                    "{}: the principal needs ALTER on the cluster to create ACLs; allow it, or add --without-acls",
+                    target.alias
+                ));
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
-    /// What Kafka's protocol does not hand out.
-    async fn check_the_rest(&self, plan: &mut Plan) -> Result<()> {
-        let users = async |side: &crate::Side| {
-            // A cluster without SCRAM may refuse the question.
+    async fn check_quotas(&self, plan: &mut Plan) -> Result<()> {
+        let Some(listing) = access::source_quotas(&self.pair).await? else {
+            let remark = "quotas stay behind: the principal needs DESCRIBE_CONFIGS on the source cluster to read them";
+            plan.remarks.push(remark.to_owned());
+            return Ok(());
+        };
+        plan.quota_count = listing.quotas.iter().count();
+        if let count @ 1.. = listing.unknown_count {
+            plan.remarks
+                .push(format!("quotas of unknown kinds stay behind: {count}"));
+        }
+        match access::copy_quotas(&self.pair.target, &listing, true).await {
+            Ok(0) => {}
+            Ok(count) => plan.remarks.push(format!(
+                "quotas for which the target keeps its own value: {count}"
+            )),
+            Err(error) if error.code().is_some() => {
+                plan.cut_over_obstacles
+                    .push(format!("the quotas cannot be copied: {error}"));
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Kafka's protocol has no request that returns SCRAM credentials.
+    async fn check_users(&self, plan: &mut Plan) {
+        let users = async |side: &Side| {
+            // A cluster without SCRAM may reject the request.
             let described = side.admin.describe_users(None).await.unwrap_or_default();
             let names = described.into_iter().map(|(name, _logins)| name);
             names.collect::<BTreeSet<String>>()
@@ -220,38 +485,12 @@ impl Migration {
                 "passwords cannot be read; run `kcli user create` for: {names}"
             ));
         }
-        let listed = groups::list(&self.pair.source).await?;
-        let staying = listed
-            .iter()
-            .filter(|it| !self.pair.rules.groups.has(&it.group_id));
-        if let count @ 1.. = staying.count() {
-            plan.remarks.push(format!(
-                "groups that stay, and whose offsets in these topics cannot follow later: {count}"
-            ));
-        }
-        let of_type = |wanted| listed.iter().filter(|it| it.group_type == wanted).count();
-        if let count @ 1.. = of_type(GroupType::Share) {
-            plan.remarks
-                .push(format!("share groups stay behind: {count}"));
-        }
-        if let count @ 1.. = of_type(GroupType::Streams) {
-            plan.remarks.push(format!(
-                "groups of Kafka Streams that need group.protocol=classic from now on: {count}"
-            ));
-        }
-        Ok(())
     }
 }
 
-/// Whether a rule may give access to this topic. A user who may alter the cluster may make any rule.
-fn may_reach(acl: &Acl, topic: &str) -> bool {
-    match (acl.resource, acl.pattern) {
-        (ResourceKind::Cluster, _) => matches!(
-            acl.operation,
-            Operation::All | Operation::Alter | Operation::ClusterAction
-        ),
-        (ResourceKind::Topic, PatternKind::Literal) => ["*", topic].contains(&&*acl.name),
-        (ResourceKind::Topic, PatternKind::Prefixed) => topic.starts_with(&*acl.name),
-        _ => false,
-    }
+/// Whether the migration has begun to fill the copy that exists now.
+fn is_filled_by_migration(topic: &Listed, positions: &Positions) -> bool {
+    let first = TopicPartition::new(topic.remote.as_str(), 0);
+    let copy = topic.target.as_ref();
+    copy.is_some_and(|copy| copies::position_in(positions, copy, &first).is_some())
 }

@@ -10,6 +10,17 @@ pub(crate) const SIZE_LIMIT: &str = "max.message.bytes";
 /// A migration closes the source's topics with these limits: first to the size of a transaction's marker, then wholly.
 pub(crate) const NARROW: &str = "78";
 pub(crate) const CLOSED: &str = "0";
+/// The size limit of a migration's copy until the cut-over: the source may hold batches from before its limit was lowered.
+pub(crate) const NO_SIZE_LIMIT: &str = "2147483647";
+const POLICY: &str = "cleanup.policy";
+const RETENTION_BYTES: &str = "retention.bytes";
+const RETENTION_MS: &str = "retention.ms";
+const UNLIMITED: &str = "-1";
+/// With these, a broker rejects records whose schema is not in the registry of its own cluster.
+pub(crate) const VALIDATION: [&str; 2] = [
+    "confluent.key.schema.validation",
+    "confluent.value.schema.validation",
+];
 const TIME_TYPE: &str = "message.timestamp.type";
 /// A broker refuses records whose time is further from its clock. Copies have passed that check long ago.
 const TIME_LIMITS: [&str; 2] = [
@@ -33,13 +44,13 @@ const LOCAL: [&str; 7] = [
 /// Keys that decide which records a topic takes and keeps. A migration keeps their values also if they come from the
 /// brokers: with the target's `log.retention.hours` it might delete what it has just copied.
 const OF_RECORDS: [&str; 11] = [
-    "cleanup.policy",
+    POLICY,
     "compression.type",
     "delete.retention.ms",
     "max.compaction.lag.ms",
     "min.compaction.lag.ms",
-    "retention.bytes",
-    "retention.ms",
+    RETENTION_BYTES,
+    RETENTION_MS,
     SIZE_LIMIT,
     TIME_TYPE,
     TIME_LIMITS[0],
@@ -70,16 +81,20 @@ enum Wish<'a> {
 
 fn wish<'a>(entry: &'a ConfigEntry, rules: &Rules, stage: Stage) -> Wish<'a> {
     let (name, is_migration) = (entry.name.as_str(), rules.purpose == Purpose::Migration);
-    let is_local = LOCAL.iter().any(|start| name.starts_with(start));
     let value = entry.value.as_deref();
-    let Some(value) = value.filter(|_| !is_local && !rules.configs_excluded.matches(name)) else {
+    let Some(value) = value.filter(|_| !is_local(name) && !rules.configs_excluded.matches(name))
+    else {
         return Wish::Any;
     };
     let is_copying = stage == Stage::Copying;
     match entry.source {
+        _ if is_copying && is_migration && name == SIZE_LIMIT => Wish::Effective(NO_SIZE_LIMIT),
         _ if name == SIZE_LIMIT && [NARROW, CLOSED].contains(&value) => Wish::Any,
         _ if is_copying && TIME_LIMITS.contains(&name) => Wish::Effective(NO_LIMIT),
         _ if is_copying && is_migration && name == TIME_TYPE => Wish::Effective("CreateTime"),
+        _ if is_copying && is_migration && VALIDATION.contains(&name) => Wish::Effective("false"),
+        // The schema ids in a mirror's records belong to the source's registry.
+        _ if !is_migration && name.starts_with("confluent.") => Wish::Default,
         ConfigSource::Topic => Wish::Own(value),
         _ if rules.copies_defaults => Wish::Effective(value),
         _ if is_migration && OF_RECORDS.contains(&name) => Wish::Effective(value),
@@ -87,15 +102,49 @@ fn wish<'a>(entry: &'a ConfigEntry, rules: &Rules, stage: Stage) -> Wish<'a> {
         ConfigSource::DynamicBroker | ConfigSource::DynamicDefaultBroker if !is_migration => {
             Wish::Effective(value)
         }
+        // The operator may have set it on the copy. The cut-over removes what the migration itself has set.
+        _ if is_migration => Wish::Any,
         _ => Wish::Default,
     }
 }
 
+/// Whether the key is never copied.
+pub(crate) fn is_local(key: &str) -> bool {
+    LOCAL.iter().any(|start| key.starts_with(start))
+}
+
+/// The settings of a migration's copy that has to accept records without a key, which its compacted source holds from before
+/// it was compacted. The copy keeps all that compaction would keep.
+pub(crate) fn without_compaction(source: &[ConfigEntry]) -> [(&'static str, &str); 3] {
+    let retention_ms = value(source, RETENTION_MS).filter(|_| is_expiring(source));
+    [
+        (POLICY, "delete"),
+        (RETENTION_BYTES, UNLIMITED),
+        (RETENTION_MS, retention_ms.unwrap_or(UNLIMITED)),
+    ]
+}
+
+/// Whether the copy has the settings of [`without_compaction`], which then stay until the cut-over.
+fn is_compaction_suspended(source: &[ConfigEntry], target: &[ConfigEntry]) -> bool {
+    is_compacted(source)
+        && own_value(target, POLICY) == Some("delete")
+        && own_value(target, RETENTION_BYTES) == Some(UNLIMITED)
+}
+
 /// The settings with which a copy is created. The others follow when its defaults are known.
 pub(super) fn at_creation(source: &[ConfigEntry], rules: &Rules) -> BTreeMap<String, String> {
+    own_at(source, rules, Stage::Copying)
+}
+
+/// The topic-level settings of the source that its copy has at this stage.
+pub(crate) fn own_at(
+    source: &[ConfigEntry],
+    rules: &Rules,
+    stage: Stage,
+) -> BTreeMap<String, String> {
     let own = source
         .iter()
-        .filter_map(|entry| match wish(entry, rules, Stage::Copying) {
+        .filter_map(|entry| match wish(entry, rules, stage) {
             Wish::Own(value) => Some((entry.name.clone(), value.to_owned())),
             _ => None,
         });
@@ -103,26 +152,34 @@ pub(super) fn at_creation(source: &[ConfigEntry], rules: &Rules) -> BTreeMap<Str
 }
 
 /// What has to change in a copy that exists.
-pub(super) fn changes(
+pub(crate) fn changes(
     (source, target): (&[ConfigEntry], &[ConfigEntry]),
     rules: &Rules,
     stage: Stage,
 ) -> Vec<(String, AlterOp)> {
+    let is_migration = rules.purpose == Purpose::Migration;
+    let is_suspended =
+        is_migration && stage == Stage::Copying && is_compaction_suspended(source, target);
+    let overrides = is_suspended.then(|| without_compaction(source));
     let change = |entry: &ConfigEntry| {
+        let mut overrides = overrides.iter().flatten();
+        let overridden = overrides.find(|(key, _)| *key == entry.name);
+        let wish = overridden.map_or_else(|| wish(entry, rules, stage), |(_, to)| Wish::Own(to));
         let there = target.iter().find(|it| it.name == entry.name);
         let value = there.and_then(|it| it.value.as_deref());
         let is_own = there.is_some_and(|it| it.source == ConfigSource::Topic);
         let mut synonyms = there.into_iter().flat_map(|it| &it.synonyms);
         let of_brokers = synonyms.find(|it| it.source != ConfigSource::Topic);
         let of_brokers = of_brokers.and_then(|it| it.value.as_deref());
-        let operation = match wish(entry, rules, stage) {
+        let operation = match wish {
             Wish::Own(wanted) if !is_own || value != Some(wanted) => {
                 AlterOp::Set(wanted.to_owned())
             }
             Wish::Effective(wanted) if there.is_some() && value != Some(wanted) => {
-                match is_own && of_brokers == Some(wanted) {
-                    true => AlterOp::Delete,
-                    false => AlterOp::Set(wanted.to_owned()),
+                if is_own && of_brokers == Some(wanted) {
+                    AlterOp::Delete
+                } else {
+                    AlterOp::Set(wanted.to_owned())
                 }
             }
             Wish::Default if is_own => AlterOp::Delete,
@@ -130,14 +187,18 @@ pub(super) fn changes(
         };
         Some((entry.name.clone(), operation))
     };
-    // Brokers before 3.6 have no limits for times, and their copies need none.
-    let is_newer =
-        |it: &&ConfigEntry| TIME_LIMITS.contains(&&*it.name) && value(source, &it.name).is_none();
-    let newer = target
+    // A check that the source does not have must not reject its records: brokers before 3.6 have no timestamp limits, and
+    // Apache Kafka has no schema validation.
+    let is_check =
+        |key: &str| TIME_LIMITS.contains(&key) || (is_migration && VALIDATION.contains(&key));
+    let target_only = target.iter().filter(|entry| {
+        stage == Stage::Copying && is_check(&entry.name) && value(source, &entry.name).is_none()
+    });
+    source
         .iter()
-        .filter(is_newer)
-        .filter(|_| stage == Stage::Copying);
-    source.iter().chain(newer).filter_map(change).collect()
+        .chain(target_only)
+        .filter_map(change)
+        .collect()
 }
 
 /// The value of a key.
@@ -145,13 +206,26 @@ pub(crate) fn value<'a>(entries: &'a [ConfigEntry], key: &str) -> Option<&'a str
     entries.iter().find(|it| it.name == key)?.value.as_deref()
 }
 
+/// The value of a key, if it is set on the topic.
+pub(crate) fn own_value<'a>(entries: &'a [ConfigEntry], key: &str) -> Option<&'a str> {
+    own(entries).find_map(|(name, value)| (name == key).then_some(value))
+}
+
+/// The keys and values that are set on the topic.
+pub(crate) fn own(entries: &[ConfigEntry]) -> impl Iterator<Item = (&str, &str)> {
+    let own = entries
+        .iter()
+        .filter(|entry| entry.source == ConfigSource::Topic);
+    own.filter_map(|entry| Some((entry.name.as_str(), entry.value.as_deref()?)))
+}
+
 /// Whether retention deletes records.
 pub(crate) fn is_expiring(entries: &[ConfigEntry]) -> bool {
-    value(entries, "cleanup.policy").is_some_and(|policy| policy.contains("delete"))
+    value(entries, POLICY).is_some_and(|policy| policy.contains("delete"))
 }
 
 pub(crate) fn is_compacted(entries: &[ConfigEntry]) -> bool {
-    value(entries, "cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+    value(entries, POLICY).is_some_and(|policy| policy.contains("compact"))
 }
 
 #[cfg(test)]
@@ -175,16 +249,24 @@ mod tests {
         all.iter().map(entry).collect()
     }
 
+    fn set(key: &str, value: &str) -> (String, AlterOp) {
+        (key.to_owned(), AlterOp::Set(value.to_owned()))
+    }
+
+    fn migration() -> Rules {
+        migrate::rules("k", Choice::all(), Choice::all())
+    }
+
     #[test]
-    fn a_migration_keeps_the_retention_of_the_brokers_and_stamps_times_only_at_its_end() {
-        let rules = migrate::rules("k", Choice::all(), Choice::all());
+    fn a_migration_keeps_the_retention_of_the_brokers_and_checks_records_only_at_its_end() {
         let source = entries(&[
             ("retention.ms", "-1", StaticBroker),
             ("segment.bytes", "5000000", StaticBroker),
             ("segment.ms", "7", Default),
             ("remote.storage.enable", "true", Topic),
-            (SIZE_LIMIT, CLOSED, Topic),
+            (SIZE_LIMIT, "1000", Topic),
             (TIME_TYPE, "LogAppendTime", Topic),
+            (VALIDATION[1], "true", Topic),
         ]);
         let target = entries(&[
             ("retention.ms", "604800000", Default),
@@ -192,21 +274,56 @@ mod tests {
             ("segment.ms", "9", Topic),
             (SIZE_LIMIT, "2000000", Topic),
             (TIME_TYPE, "CreateTime", Default),
+            (VALIDATION[0], "true", Topic),
         ]);
-        let set = |key: &str, value: &str| (key.to_owned(), AlterOp::Set(value.to_owned()));
-        let mut expected = vec![
+        let at = |stage| changes((&source, &target), &migration(), stage);
+        let copying = [
             set("retention.ms", "-1"),
-            ("segment.ms".to_owned(), AlterOp::Delete),
+            set(SIZE_LIMIT, NO_SIZE_LIMIT),
+            set(VALIDATION[0], "false"),
         ];
+        assert_eq!(at(Stage::Copying), copying);
+        assert_eq!(at_creation(&source, &migration()), BTreeMap::new());
+        let taken_over = [
+            set("retention.ms", "-1"),
+            set(SIZE_LIMIT, "1000"),
+            set(TIME_TYPE, "LogAppendTime"),
+            set(VALIDATION[1], "true"),
+        ];
+        assert_eq!(at(Stage::TakenOver), taken_over);
+    }
+
+    #[test]
+    fn suspended_compaction_keeps_all_records_until_the_cut_over() {
+        let source = entries(&[
+            (POLICY, "compact", Topic),
+            (RETENTION_BYTES, "100", Topic),
+            (RETENTION_MS, "5", Default),
+        ]);
+        let target = entries(&without_compaction(&source).map(|(key, value)| (key, value, Topic)));
+        assert_eq!(value(&target, RETENTION_MS), Some(UNLIMITED));
+        let at = |stage| changes((&source, &target), &migration(), stage);
+        assert_eq!(at(Stage::Copying), []);
+        let restored = [
+            set(POLICY, "compact"),
+            set(RETENTION_BYTES, "100"),
+            set(RETENTION_MS, "5"),
+        ];
+        assert_eq!(at(Stage::TakenOver), restored);
+    }
+
+    #[test]
+    fn a_mirror_leaves_schema_validation_out_and_removes_it_from_older_copies() {
+        let rules = Rules {
+            purpose: Purpose::Mirror,
+            ..migration()
+        };
+        let validated = entries(&[(VALIDATION[1], "true", Topic)]);
+        assert_eq!(at_creation(&validated, &rules), BTreeMap::new());
+        assert_eq!(changes((&validated, &[]), &rules, Stage::Copying), []);
         assert_eq!(
-            changes((&source, &target), &rules, Stage::Copying),
-            expected
-        );
-        assert_eq!(at_creation(&source, &rules), BTreeMap::new());
-        expected.push(set(TIME_TYPE, "LogAppendTime"));
-        assert_eq!(
-            changes((&source, &target), &rules, Stage::TakenOver),
-            expected
+            changes((&validated, &validated), &rules, Stage::Copying),
+            [(VALIDATION[1].to_owned(), AlterOp::Delete)]
         );
     }
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use client::admin::NewTopic;
 
+use super::configs::{self, Stage};
 use super::{Listed, create, describe, is_about_configs, list, source_names};
+use crate::settings::Purpose;
 use crate::{Pair, Result};
 
 /// A topic that would be copied.
@@ -39,10 +41,14 @@ pub async fn plan(pair: &Pair) -> Result<Vec<PlannedTopic>> {
     let described = describe(&pair.source, source_names(&listed)).await?;
     let broker_count = pair.target.broker_count().await?;
     let (mut planned, mut missing) = (Vec::new(), Vec::new());
-    for (topic, configs) in listed.iter().zip(described) {
-        let new = topic.new_topic(pair, configs.as_deref().unwrap_or_default(), broker_count);
+    for (topic, described) in listed.iter().zip(described) {
+        let entries = described.as_deref().unwrap_or_default();
+        let mut new = topic.new_topic(pair, entries, broker_count);
+        if pair.rules.purpose == Purpose::Migration {
+            new.configs = configs::own_at(entries, &pair.rules, Stage::TakenOver);
+        }
         planned.push(PlannedTopic {
-            obstacle: configs.err().map(|error| error.to_string()),
+            obstacle: described.err().map(|error| error.to_string()),
             ..PlannedTopic::of(topic, &new)
         });
         missing.extend(topic.target.is_none().then_some(new));

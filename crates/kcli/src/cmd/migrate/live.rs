@@ -64,9 +64,10 @@ async fn kafka(live: &Live, context: &Context) -> Result<Client> {
 
 /// Copies, and ends the move if it is to.
 pub(super) async fn run(run: &Run, context: &Context) -> Result {
+    let closes_source = run.cut_over && !run.leave_open;
     let prepared = async {
         let migration = connect(&run.origin.live, context).await?;
-        let plan = migration.plan().await?;
+        let plan = migration.plan(closes_source).await?;
         Ok::<_, Failure>((migration, plan))
     };
     let prepared = context
@@ -74,28 +75,45 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
         .run_until_cancelled(Box::pin(prepared))
         .await;
     let (migration, plan) = prepared.ok_or_else(|| Failure::reported(Exit::Interrupted))??;
-    if !plan.obstacles.is_empty() {
+    let obstacles = if run.cut_over {
+        plan.all_obstacles()
+    } else {
+        plan.obstacles.clone()
+    };
+    if !obstacles.is_empty() {
         return Err(Failure {
-            hints: plan.obstacles,
+            hints: obstacles,
             ..Failure::failed("nothing was done, because")
         });
     }
     for remark in &plan.remarks {
         context.remark(&format!("note: {remark}"));
     }
+    for obstacle in &plan.cut_over_obstacles {
+        note(&format!(
+            "warning: a cut-over is not possible yet: {obstacle}"
+        ));
+    }
     let cut_over = run.cut_over.then_some(CutOver {
         quiet_for: run.quiet_for,
         closes_source: !run.leave_open,
         compares: !run.no_compare,
     });
-    let closes_source = run.cut_over && !run.leave_open;
+    let mut changes = Vec::new();
     if closes_source {
         let count = plan.topics.len();
-        context
-            .confirm(&format!(
-                "close {count} topics of Kafka for records, once its clients have stopped"
-            ))
-            .await?;
+        changes.push(format!(
+            "close {count} topics of Kafka for records, once its clients have stopped"
+        ));
+    }
+    if run.cut_over && !plan.deleted_topics.is_empty() {
+        changes.push(format!(
+            "delete {} in Raudal",
+            plan.deleted_topics.join(", ")
+        ));
+    }
+    if !changes.is_empty() {
+        context.confirm(&changes.join(", and ")).await?;
     }
     let line = Line::new(context);
     let progress = |progress| line.show(&words(&progress));
@@ -103,7 +121,7 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
         to_terminal(String::new(), context),
         &progress as &dyn Fn(Progress),
     );
-    let outcome = migration.run(cut_over, told, &context.interrupt).await;
+    let outcome = Box::pin(migration.run(cut_over, told, &context.interrupt)).await;
     drop(line);
     let reopen = closes_source.then(|| {
         "if Kafka's topics are closed by now, `kcli migrate reopen` opens them".to_owned()
@@ -119,7 +137,7 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
         }
         Ok(None) => {
             context.remark(
-                "stopped; the same command goes on from here, and with --cut-over it ends the move",
+                "stopped; the same command resumes from here, and with --cut-over it ends the migration",
             );
             Ok(())
         }
@@ -148,7 +166,7 @@ fn report(summary: &Summary) -> Report {
             fact(summary.compared_count),
         )
         .with("groups", "groups", fact(summary.group_count))
-        .with("rules of access", "acls", fact(summary.acl_count))
+        .with("ACLs", "acls", fact(summary.acl_count))
         .with("quotas", "quotas", fact(summary.quota_count))
         .shown_only(
             "next",

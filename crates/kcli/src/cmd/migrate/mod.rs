@@ -21,11 +21,21 @@ use crate::{compat, when};
 )]
 pub(crate) enum Command {
     /// What would move, and what stands in the way; changes nothing
-    Plan(Origin),
+    Plan(PlanOptions),
     /// Copy a cluster that runs, and end with a cut-over; or adopt the data of a stopped node
     Run(Run),
     /// Take a cut-over back: Kafka's topics take records again
     Reopen(Live),
+}
+
+/// What would move, and what stands in the way; changes nothing
+#[derive(Debug, Args)]
+pub(crate) struct PlanOptions {
+    #[command(flatten)]
+    origin: Origin,
+    /// Plan a cut-over that does not close Kafka's topics, and so needs no permission to alter them
+    #[arg(long, conflicts_with = "data")]
+    leave_open: bool,
 }
 
 /// The Kafka that is left.
@@ -56,20 +66,20 @@ pub(crate) struct Live {
     /// Only these groups [default: all that have offsets in the topics]
     #[arg(long, value_name = "PATTERNS")]
     groups: Option<String>,
-    /// Leave the rules of access behind
+    /// Do not copy ACLs
     #[arg(long)]
     without_acls: bool,
 }
 
 /// Copy a cluster that runs, or adopt the data of a stopped node.
 ///
-/// Without --cut-over it copies until Ctrl-C, and Kafka's clients notice nothing. It goes on where it stopped.
+/// Without --cut-over it copies until Ctrl-C, and Kafka's clients notice nothing. It resumes where it stopped.
 #[derive(Debug, Args)]
 pub(crate) struct Run {
     #[command(flatten)]
     origin: Origin,
-    /// End the move: wait until Kafka's clients have stopped, close its topics, copy the rest, compare, and move groups,
-    /// quotas and rules of access
+    /// End the move: compare both clusters, wait until Kafka's clients have stopped, close its topics, and move
+    /// offsets, settings, quotas and ACLs
     #[arg(long, conflicts_with = "data")]
     cut_over: bool,
     /// Producers count as stopped when no record has come for this long
@@ -78,7 +88,7 @@ pub(crate) struct Run {
     /// Change nothing in Kafka. A record that it takes after the cut-over stays there
     #[arg(long, requires = "cut_over")]
     leave_open: bool,
-    /// Do not read both clusters whole while the clients are stopped
+    /// Do not compare all records of both clusters. Compacted topics are still checked once for deleted keys
     #[arg(long, requires = "cut_over")]
     no_compare: bool,
 }
@@ -86,8 +96,10 @@ pub(crate) struct Run {
 /// Runs a verb.
 pub(crate) async fn run(command: Command, context: &Context) -> Result {
     match command {
-        Command::Plan(origin) => show_plan(&origin, context).await,
-        Command::Run(run) if context.is_dry_run => show_plan(&run.origin, context).await,
+        Command::Plan(plan) => show_plan(&plan.origin, plan.leave_open, context).await,
+        Command::Run(run) if context.is_dry_run => {
+            show_plan(&run.origin, run.leave_open, context).await
+        }
         Command::Run(run) => match &run.origin.data {
             Some(config) => {
                 let what = format!(
@@ -103,10 +115,13 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
     }
 }
 
-async fn show_plan(origin: &Origin, context: &Context) -> Result {
+async fn show_plan(origin: &Origin, leaves_open: bool, context: &Context) -> Result {
     match &origin.data {
         Some(config) => adopt(config, &["--check"]),
-        None => plan::run(&live::connect(&origin.live, context).await?, context).await,
+        None => {
+            let migration = live::connect(&origin.live, context).await?;
+            plan::show(&Box::pin(migration.plan(!leaves_open)).await?, context)
+        }
     }
 }
 

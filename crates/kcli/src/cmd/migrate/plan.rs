@@ -1,6 +1,6 @@
 //! `kcli migrate plan --from`.
 
-use mirror::migrate::Migration;
+use mirror::migrate::Plan;
 
 use crate::cmd::mirror::topic_rows;
 use crate::context::Context;
@@ -9,8 +9,8 @@ use crate::failure::{Failure, Result};
 use crate::output::{Facts, Page, Report, fact, note};
 
 /// Shows what would move. Fails if something stands in the way.
-pub(super) async fn run(migration: &Migration, context: &Context) -> Result {
-    let (plan, rows) = (migration.plan().await?, topic_rows());
+pub(super) fn show(plan: &Plan, context: &Context) -> Result {
+    let (rows, obstacles) = (topic_rows(), plan.all_obstacles());
     let names = |wanted: fn(bool) -> bool| {
         let groups = plan
             .groups
@@ -26,21 +26,22 @@ pub(super) async fn run(migration: &Migration, context: &Context) -> Result {
             "activeGroups",
             names(|has_members| has_members),
         )
-        .with("rules of access", "acls", fact(plan.acl_count))
+        .with("ACLs", "acls", fact(plan.acl_count))
         .with("quotas", "quotas", fact(plan.quota_count))
         .json_only("remarks", fact(&plan.remarks))
-        .json_only("obstacles", fact(&plan.obstacles))
+        .json_only("obstacles", fact(&obstacles))
         .into_parts();
     let page = Page::from(rows.table(&plan.topics)).facts(shown);
     context.output.print(&Report::new(&json, page))?;
     for remark in &plan.remarks {
         context.remark(&format!("note: {remark}"));
     }
-    for obstacle in &plan.obstacles {
+    for obstacle in &obstacles {
         note(&format!("error: {obstacle}"));
     }
-    match plan.obstacles.is_empty() {
-        true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+    if obstacles.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::reported(Exit::Failed))
     }
 }

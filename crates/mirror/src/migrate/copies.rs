@@ -1,0 +1,465 @@
+//! Makes the copies equal to the source. The flow only appends, so a copy may hold what the source has deleted since:
+//! topics, records below the log start offset, the records of a former topic of the same name, and keys whose tombstone was
+//! compacted away before it was copied.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use client::admin::NewTopic;
+use client::metadata::Topic;
+use client::{IsolationLevel, OffsetSpec};
+use tokio::time::sleep;
+use types::{Offset, TopicPartition, Uuid};
+
+use super::gate;
+use super::ledger::MigrationLedger;
+use super::snapshot::{PartitionOffsets, SourceSnapshot, ids};
+use crate::board::Board;
+use crate::copy::Family;
+use crate::formats::Position;
+use crate::groups::Translator;
+use crate::pair::{is_same_topic, partitions_of};
+use crate::records::Batches as _;
+use crate::stretch::Stretch;
+use crate::topics::{self, Listed, configs};
+use crate::verify::{Findings, verify};
+use crate::{Error, Pair, Result, journal};
+
+/// The pause between two reads of a state that is about to change.
+const POLL_EVERY: Duration = Duration::from_millis(200);
+
+/// The name under which log start offsets are translated.
+const NO_GROUP: &str = "";
+
+pub(super) type Positions = BTreeMap<TopicPartition, Position>;
+
+/// The topics that have to be copied again, each with the reason.
+pub(super) type Differences = BTreeMap<String, String>;
+
+/// Compares and repairs the copies during one cut-over. A topic is read again only if it has changed since.
+#[derive(Debug, Default)]
+pub(super) struct CopyReconciler {
+    /// Without it only compacted topics are compared, once: nothing else reveals a missed tombstone.
+    compares_all: bool,
+    translator: Translator,
+    compared: HashMap<String, ComparedTopic>,
+    recreated: HashSet<String>,
+}
+
+/// A topic whose copy had no difference.
+#[derive(Debug)]
+struct ComparedTopic {
+    ids: (Uuid, Option<Uuid>),
+    /// The high watermarks of the source; `None` if the copy was behind them.
+    ends: Option<PartitionOffsets>,
+    same_count: u64,
+}
+
+impl CopyReconciler {
+    pub(super) fn new(compares_all: bool) -> Self {
+        Self {
+            compares_all,
+            ..Self::default()
+        }
+    }
+
+    /// Deletes from the target what the source has deleted, and compares the rest. The flow must have resumed all partitions.
+    pub(super) async fn reconcile(
+        &mut self,
+        (pair, board): (&Pair, &Board),
+        snapshot: &SourceSnapshot,
+        progress: impl Fn(usize, usize),
+    ) -> Result<Differences> {
+        let positions = stored_positions(pair, board, snapshot).await?;
+        let ledger = MigrationLedger::read(pair).await?;
+        let (deleted, _kept) = orphans(pair, &ledger, &positions, &snapshot.listed).await?;
+        delete(pair, &deleted).await?;
+        for name in deleted {
+            board.tell(format!("deleted {name}, which was deleted in the source"));
+        }
+        let here = gate::describe(&pair.source, topics::source_names(&snapshot.listed)).await?;
+        let compacted = here
+            .iter()
+            .filter(|(_, entries)| configs::is_compacted(entries));
+        let compacted: HashSet<&str> = compacted.map(|(name, _)| name.as_str()).collect();
+        let mut differences = self.trim((pair, board), snapshot, &compacted).await?;
+        let is_due = |topic: &&Listed| {
+            let name = topic.remote.as_str();
+            (self.compares_all || compacted.contains(name))
+                && !differences.contains_key(name)
+                && self.comparison(snapshot, topic).is_none()
+        };
+        let due: Vec<&Listed> = snapshot.listed.iter().filter(is_due).collect();
+        if !due.is_empty() {
+            let compared = self.compare((pair, board), snapshot, &due, progress);
+            differences.extend(Box::pin(compared).await?);
+        }
+        Ok(differences)
+    }
+
+    /// The number of records that both clusters have; `None` unless all topics were compared up to this snapshot.
+    pub(super) fn same_count(&self, snapshot: &SourceSnapshot) -> Option<u64> {
+        let count = |topic| Some(self.comparison(snapshot, topic)?.same_count);
+        let counts = snapshot.listed.iter().map(count);
+        counts.sum::<Option<u64>>().filter(|_| self.compares_all)
+    }
+
+    /// The comparison of a topic, if it still holds.
+    fn comparison(&self, snapshot: &SourceSnapshot, topic: &Listed) -> Option<&ComparedTopic> {
+        let compared = self.compared.get(&topic.remote)?;
+        let is_unchanged = compared.ends.as_deref() == Some(snapshot.ends_of(&topic.remote));
+        (compared.ids == ids(topic) && (is_unchanged || !self.compares_all)).then_some(compared)
+    }
+
+    async fn compare(
+        &mut self,
+        (pair, board): (&Pair, &Board),
+        snapshot: &SourceSnapshot,
+        due: &[&Listed],
+        progress: impl Fn(usize, usize),
+    ) -> Result<Differences> {
+        let names: HashSet<&str> = due.iter().map(|topic| topic.remote.as_str()).collect();
+        let (mut differences, mut totals) = (Differences::new(), HashMap::new());
+        for verified in verify(pair, |name| names.contains(name), progress).await? {
+            let partition = &verified.partition;
+            let findings = match verified.findings {
+                Err(Error::State(why)) if !self.compares_all => {
+                    board.warn(format!(
+                        "{partition} was not checked for deleted keys: {why}"
+                    ));
+                    Findings::default()
+                }
+                Err(Error::State(why)) => {
+                    let message =
+                        format!("{partition} cannot be compared: {why}; see --no-compare");
+                    return Err(Error::State(message));
+                }
+                findings => findings?,
+            };
+            if let Some(offset) = findings.missing {
+                let why = format!("the copy lacks the record at offset {offset} of {partition}");
+                differences.insert(verified.remote, why);
+            } else if findings.extra_count > 0 {
+                let count = findings.extra_count;
+                let why =
+                    format!("the copy of {partition} has {count} records that the source lacks");
+                differences.insert(verified.remote, why);
+            } else {
+                let (same_count, lag) = totals.entry(verified.remote).or_insert((0, 0));
+                (*same_count, *lag) = (*same_count + findings.same_count, *lag + findings.lag);
+            }
+        }
+        for topic in due
+            .iter()
+            .filter(|topic| !differences.contains_key(&topic.remote))
+        {
+            if let Some(&(same_count, lag)) = totals.get(&topic.remote) {
+                let compared = ComparedTopic {
+                    ids: ids(topic),
+                    ends: (lag == 0).then(|| snapshot.ends_of(&topic.remote).to_vec()),
+                    same_count,
+                };
+                self.compared.insert(topic.remote.clone(), compared);
+            }
+        }
+        Ok(differences)
+    }
+
+    /// Deletes the records of each copy that precede the source's first record. Returns the copies for which that cannot be
+    /// done.
+    async fn trim(
+        &mut self,
+        (pair, board): (&Pair, &Board),
+        snapshot: &SourceSnapshot,
+        compacted: &HashSet<&str>,
+    ) -> Result<Differences> {
+        let partitions: Vec<_> = snapshot.ends.iter().map(|(key, _)| key.clone()).collect();
+        let (earliest, all) = (OffsetSpec::Earliest, IsolationLevel::ReadUncommitted);
+        let mut source_starts = pair.source.offsets(&partitions, earliest, all).await?;
+        let mut copy_starts = pair.target.offsets(&partitions, earliest, all).await?;
+        let there = gate::describe(&pair.target, topics::remote_names(&snapshot.listed)).await?;
+        let (mut differences, mut cuts) = (Differences::new(), Vec::new());
+        for (topic, (name, copy_configs)) in snapshot.listed.iter().zip(there) {
+            let copy_count = topic
+                .target
+                .as_ref()
+                .map_or(0, |copy| copy.partitions.len());
+            if copy_count > topic.source.partitions.len() {
+                differences.insert(
+                    name,
+                    "the copy has more partitions than the source".to_owned(),
+                );
+                continue;
+            }
+            // Brokers reject `DeleteRecords` for a topic that is only compacted.
+            let is_trimmable =
+                configs::is_expiring(&copy_configs) || !configs::is_compacted(&copy_configs);
+            for partition in partitions_of(&topic.source) {
+                let source_start = source_starts.remove(&partition).transpose()?.unwrap_or(0);
+                let copy_start = copy_starts.remove(&partition).transpose()?.unwrap_or(0);
+                let is_compacted = compacted.contains(name.as_str());
+                let starts = (source_start, copy_start);
+                match self
+                    .first_copy((pair, board), &partition, starts, is_compacted)
+                    .await?
+                {
+                    Some(first) if first <= copy_start => {}
+                    Some(first) if is_trimmable => {
+                        if has_foreign_records(pair, &partition, 0..first).await? {
+                            let why = format!("the copy of {partition} begins with other records");
+                            differences.insert(name.clone(), why);
+                        } else {
+                            cuts.push((partition, first));
+                        }
+                    }
+                    // The comparison finds the keys that were deleted with these records.
+                    Some(_) if source_start > 0 => {}
+                    Some(_) => {
+                        let why = format!("the copy of {partition} has records of a former topic");
+                        differences.insert(name.clone(), why);
+                    }
+                    None => {
+                        let why = format!(
+                            "the first record of {partition} is not in its place in the copy"
+                        );
+                        differences.insert(name.clone(), why);
+                    }
+                }
+            }
+        }
+        if !cuts.is_empty() {
+            let target = &pair.target;
+            let deleted = target.admin.delete_records(&cuts).await;
+            for result in deleted.map_err(target.blame())?.into_values() {
+                result.map_err(target.blame())?;
+            }
+            let count = cuts.len();
+            board.tell(format!(
+                "partitions trimmed to the log start offset of the source: {count}"
+            ));
+        }
+        Ok(differences)
+    }
+
+    /// The offset in the copy below which all records are older than the source's first one; `None` if that record is not
+    /// where it should be.
+    async fn first_copy(
+        &mut self,
+        (pair, board): (&Pair, &Board),
+        partition: &TopicPartition,
+        (source_start, copy_start): (Offset, Offset),
+        is_compacted: bool,
+    ) -> Result<Option<Offset>> {
+        let position = board.resumed(partition, |position, _anchors| position.anchor());
+        let translated = self
+            .translator
+            .offset(pair, board, NO_GROUP, (partition, source_start));
+        let (Some(Some(end)), Some(translated)) = (position, translated.await?) else {
+            return Ok(Some(copy_start));
+        };
+        // A translation may be too early. Each offset of the source has taken at most one offset of the copy.
+        let counted = end.downstream - (end.upstream - source_start).max(0);
+        let from = translated.max(counted);
+        if from <= copy_start {
+            return Ok(Some(copy_start));
+        }
+        let mut originals =
+            Stretch::of_source(pair, partition, source_start..end.upstream).records();
+        let Some(first) = originals.next().await? else {
+            return Ok(Some(end.downstream));
+        };
+        let mut copies = Stretch::of_copy(pair, partition, from..end.downstream).records();
+        while let Some(copy) = copies.next().await? {
+            if copy.is_copy_of(&first) {
+                return Ok(Some(copy.offset));
+            }
+        }
+        // Compaction may have removed the record from the copy, or retention in the meantime.
+        if is_compacted {
+            return Ok(Some(translated));
+        }
+        let start = pair.copy_bounds(partition).await?.start;
+        Ok((start > from).then_some(copy_start))
+    }
+
+    /// Replaces these copies by empty topics with the same settings, which the flow fills again. The flow must be stopped.
+    pub(super) async fn recreate(
+        &mut self,
+        (pair, board): (&Pair, &Board),
+        differences: Differences,
+    ) -> Result<()> {
+        for topic in topics::list(pair).await? {
+            let name = &topic.remote;
+            let (Some(why), Some(copy)) = (differences.get(name), &topic.target) else {
+                continue;
+            };
+            if !self.recreated.insert(name.clone()) {
+                return Err(Error::State(format!(
+                    "{name} still differs after it was copied again: {why}; leave it out with --exclude-topics"
+                )));
+            }
+            if is_shared(pair, copy).await? {
+                return Err(Error::State(format!(
+                    "{name} differs, and other producers have written to it in the target: {why}; delete it there, or \
+                     leave it out with --exclude-topics"
+                )));
+            }
+            board.warn(format!("{name} is copied again: {why}"));
+            let described = gate::describe(&pair.target, vec![name.clone()]).await?;
+            let own = described
+                .iter()
+                .flat_map(|(_, entries)| configs::own(entries));
+            let replica_counts = copy
+                .partitions
+                .iter()
+                .map(|partition| partition.replicas.len());
+            let empty = NewTopic {
+                name: name.clone(),
+                partition_count: i32::try_from(topic.source.partitions.len()).ok(),
+                replication_factor: replica_counts
+                    .min()
+                    .and_then(|count| i16::try_from(count).ok()),
+                assignment: Vec::new(),
+                configs: own
+                    .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                    .collect(),
+            };
+            // The copy is only deleted if it can be created again.
+            let mut errors =
+                topics::create(&pair.target, std::slice::from_ref(&empty), true).await?;
+            errors.remove(name).map_or(Ok(()), Err)?;
+            delete(pair, std::slice::from_ref(name)).await?;
+            let mut errors = topics::create(&pair.target, &[empty], false).await?;
+            errors.remove(name).map_or(Ok(()), Err)?;
+            while pair
+                .target
+                .topic(name)
+                .await?
+                .is_some_and(|seen| seen.id == copy.id)
+            {
+                sleep(POLL_EVERY).await;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Waits until the topic of positions has what the flow has copied by now, because a comparison reads only that far.
+async fn stored_positions(
+    pair: &Pair,
+    board: &Board,
+    snapshot: &SourceSnapshot,
+) -> Result<Positions> {
+    loop {
+        let stored = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
+        let is_stored = |(partition, end): &(TopicPartition, Offset)| {
+            let is_reached = |live: &Position, _: &_| {
+                stored.get(partition).is_some_and(|stored| {
+                    (&stored.source_id, &stored.target_id) == (&live.source_id, &live.target_id)
+                        && stored.copied_end() >= live.copied_end().min(*end)
+                })
+            };
+            board.resumed(partition, is_reached).unwrap_or(true)
+        };
+        if snapshot.ends.iter().all(is_stored) {
+            return Ok(stored);
+        }
+        sleep(POLL_EVERY).await;
+    }
+}
+
+/// Whether a partition of the target has records at these offsets that this migration has not written.
+async fn has_foreign_records(
+    pair: &Pair,
+    partition: &TopicPartition,
+    offsets: Range<Offset>,
+) -> Result<bool> {
+    let (target, all) = (&pair.target, IsolationLevel::ReadUncommitted);
+    let bounds = target.bounds(partition, all).await?;
+    let offsets = bounds.start.max(offsets.start)..bounds.end.min(offsets.end);
+    let mut batches = Stretch::new(target, partition, offsets, all);
+    let family = Family::of(&pair.source.alias);
+    while let Some(batch) = batches.next_batch().await? {
+        if !family.has(batch.header.producer_id) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The position of a partition, if it is about this copy and not about a former topic of the same name.
+pub(super) fn position_in<'p>(
+    positions: &'p Positions,
+    copy: &Topic,
+    partition: &TopicPartition,
+) -> Option<&'p Position> {
+    let position = positions.get(partition)?;
+    is_same_topic(copy, position.target_id.as_ref())?.then_some(position)
+}
+
+/// Whether other producers have written to a copy after the last record that the migration has copied.
+pub(super) async fn is_in_use(pair: &Pair, positions: &Positions, copy: &Topic) -> Result<bool> {
+    for partition in partitions_of(copy) {
+        let position = position_in(positions, copy, &partition);
+        let from = position.and_then(|position| position.target_end);
+        if has_foreign_records(pair, &partition, from.unwrap_or(0)..Offset::MAX).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Whether other producers have written any record of a copy.
+async fn is_shared(pair: &Pair, copy: &Topic) -> Result<bool> {
+    is_in_use(pair, &Positions::new(), copy).await
+}
+
+/// The copies whose topic was deleted in the source: those that the cut-over deletes, and those that it keeps because
+/// applications have used them.
+pub(super) async fn orphans(
+    pair: &Pair,
+    ledger: &MigrationLedger,
+    positions: &Positions,
+    listed: &[Listed],
+) -> Result<(Vec<String>, Vec<String>)> {
+    let target = &pair.target;
+    let there = target.client().all_topics().await.map_err(target.blame())?;
+    let existing: HashSet<&str> = listed.iter().map(|topic| topic.remote.as_str()).collect();
+    let (mut deleted, mut kept) = (Vec::new(), Vec::new());
+    for partition in positions.keys().filter(|key| key.partition == 0) {
+        let name = &*partition.topic;
+        let copy = there.topics.get(name);
+        let Some(copy) = copy.filter(|copy| position_in(positions, copy, partition).is_some())
+        else {
+            continue;
+        };
+        // The request by name fails for a topic that exists and may not be described.
+        if existing.contains(name)
+            || !topics::is_chosen(pair, name)
+            || pair.source.topic(name).await?.is_some()
+        {
+            continue;
+        }
+        if ledger.moved.contains_key(name) || is_shared(pair, copy).await? {
+            kept.push(name.to_owned());
+        } else {
+            deleted.push(name.to_owned());
+        }
+    }
+    Ok((deleted, kept))
+}
+
+async fn delete(pair: &Pair, names: &[String]) -> Result<()> {
+    if names.is_empty() {
+        return Ok(());
+    }
+    let target = &pair.target;
+    let deleted = target
+        .admin
+        .delete_topics(names)
+        .await
+        .map_err(target.blame())?;
+    let mut results = deleted.into_iter();
+    results.try_for_each(|(_name, result)| result.map_err(target.blame()))
+}
