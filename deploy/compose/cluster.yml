@@ -18,6 +18,8 @@ x-environment: &environment
   # What is acknowledged is on two brokers at least.
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
+  # The three share one machine, so they lose power together. They then recover without an operator.
+  KAFKA_RAUDAL_AUTO_RECOVERY_ENABLE: "true"
   # For kcli in these containers.
   KCLI_BOOTSTRAP_SERVER: broker-1:9092,broker-2:9092,broker-3:9092
 

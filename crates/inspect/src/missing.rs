@@ -93,9 +93,9 @@ pub(crate) async fn data_loss(
     let checks = discarded
         .into_iter()
         .map(|(records, last_epoch)| async move {
-            let is_copied =
-                timeout(within, is_on_leader(admin, topics, &records, last_epoch)).await;
-            (is_copied != Ok(true)).then_some(records)
+            let is_lacking =
+                timeout(within, leader_lacks(admin, topics, &records, last_epoch)).await;
+            (is_lacking == Ok(true)).then_some(records)
         });
     loss.discarded = join_all(checks).await.into_iter().flatten().collect();
     loss.discarded.sort();
@@ -103,8 +103,9 @@ pub(crate) async fn data_loss(
     loss
 }
 
-/// Whether the partition's leader confirms that it has, or has deleted, the records that end in `last_epoch`.
-async fn is_on_leader(
+/// Whether the records that end in `last_epoch` are known to be absent from the leader's log. A leader that is offline or
+/// does not respond is reported by other checks.
+async fn leader_lacks(
     admin: &Admin,
     topics: &Cluster,
     records: &Missing,
@@ -113,13 +114,15 @@ async fn is_on_leader(
     let name = &records.partition;
     let topic = topics.topics.get(&name.topic);
     let partition = topic.and_then(|topic| topic.partition(name.partition));
-    let Some(partition) = partition.filter(|found| found.has_leader() && last_epoch.is_known())
-    else {
-        return false;
+    let Some(partition) = partition.filter(|_| last_epoch.is_known()) else {
+        return true;
     };
+    if !partition.has_leader() {
+        return false;
+    }
     let end = admin
         .client()
         .epoch_end(name, partition, last_epoch.0)
         .await;
-    end.is_ok_and(|end| end >= records.end_offset)
+    end.is_ok_and(|end| end < records.end_offset)
 }

@@ -28,7 +28,8 @@ pub struct Order<'a> {
 /// What was done.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// Why the cluster that the groups leave could not be asked. Their last checkpoints were used then.
+    /// Why the cluster that the groups leave, or one of its coordinators, could not be asked. The last checkpoints of the
+    /// affected groups were used then.
     pub source_error: Option<Error>,
     /// Each group by name, with its new offsets or why it has not moved.
     pub groups: BTreeMap<String, Result<Vec<Moved>>>,
@@ -60,7 +61,13 @@ pub async fn fail_over(order: &Order<'_>) -> Result<Outcome> {
     let target = Side::connect(&order.flow.target).await?;
     let choice = order.groups.as_ref().unwrap_or(&order.flow.rules.groups);
     let (translated, source_error) = match Box::pin(translate_all(order, choice, &target)).await {
-        Ok(translated) => (translated, None),
+        Ok((translated, None)) => (translated, None),
+        // The groups of an offline coordinator are not listed, so they move by their checkpoints.
+        Ok((translated, coordinator_error)) => {
+            let mut all = of_checkpoints(order.flow, choice, &target).await?;
+            all.extend(translated);
+            (all, coordinator_error)
+        }
         Err(error) if is_down(&error, &order.flow.source.alias) => (
             of_checkpoints(order.flow, choice, &target).await?,
             Some(error),
@@ -99,10 +106,14 @@ fn has_members(side: &Side) -> Error {
     Error::State(format!("it has members in {}; stop them first", side.alias))
 }
 
-/// Translates what the groups have committed by now.
-async fn translate_all(order: &Order<'_>, choice: &Choice, target: &Side) -> Result<Translated> {
+/// Translates what the groups have committed by now. Also returns why groups may be missing from the result.
+async fn translate_all(
+    order: &Order<'_>,
+    choice: &Choice,
+    target: &Side,
+) -> Result<(Translated, Option<Error>)> {
     let source = Side::connect(&order.flow.source).await?;
-    let groups = groups::read(&source, choice).await?;
+    let survey = groups::survey(&source, choice).await?;
     let there = order
         .flow
         .is_enabled
@@ -111,8 +122,9 @@ async fn translate_all(order: &Order<'_>, choice: &Choice, target: &Side) -> Res
         .back
         .map(|flow| Pair::of(flow, target.clone(), source.clone()));
     let (there, back) = (Way::open(there).await?, Way::open(back).await?);
-    let mut translated = Translated::new();
-    for group in groups {
+    let unreadable = survey.unreadable.into_iter();
+    let mut translated: Translated = unreadable.map(|(name, error)| (name, Err(error))).collect();
+    for group in survey.groups {
         let mut checkpoints = Vec::new();
         for (partition, committed) in &group.offsets {
             let from = committed.offset;
@@ -141,7 +153,7 @@ async fn translate_all(order: &Order<'_>, choice: &Choice, target: &Side) -> Res
             translated.insert(group.name, result);
         }
     }
-    Ok(translated)
+    Ok((translated, survey.coordinator_error))
 }
 
 /// A flow with the topics that it has copied, its positions and its offset syncs.

@@ -72,7 +72,7 @@ impl Auditor for Replicas {
         let state = Arc::clone(&self.state);
         Box::pin(async move {
             let report = run_blocking(move || data_loss(&state)).await;
-            report.map_err(|error| Refusal::Unreadable(error.to_string()))?
+            report.map_err(|error| Refusal::Unreadable(error.to_string()))
         })
     }
 
@@ -94,7 +94,7 @@ impl Auditor for Replicas {
 }
 
 /// Blocks for the disk.
-fn data_loss(state: &BrokerState) -> Result<DataLossReport, Refusal> {
+fn data_loss(state: &BrokerState) -> DataLossReport {
     let records = |(topic_id, partition), offsets: std::ops::Range<Offset>| MissingRecords {
         partition: PartitionId {
             topic_id,
@@ -110,16 +110,17 @@ fn data_loss(state: &BrokerState) -> Result<DataLossReport, Refusal> {
         ranges.map(move |offsets| records(partition.key(), offsets))
     });
     let notes = state.log_dirs.discarded();
-    let notes = notes.map_err(|error| Refusal::Unreadable(error.to_string()))?;
+    let notes = notes.inspect_err(|error| tracing::warn!(%error, "cannot list discarded records"));
+    let notes = notes.unwrap_or_default();
     let discarded = notes.into_iter().map(|note| {
         let key = (note.topic_id, note.partition);
         (records(key, note.offsets), note.last_epoch)
     });
-    Ok(DataLossReport {
+    DataLossReport {
         missing: missing.collect(),
         discarded: discarded.collect(),
         recovery_blockers: state.recovery.blockers.lock().clone(),
-    })
+    }
 }
 
 /// Blocks for the disk.

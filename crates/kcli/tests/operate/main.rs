@@ -9,6 +9,7 @@ mod health;
 mod load;
 mod pages;
 mod person;
+mod recovery;
 mod repair;
 mod roll;
 mod running;
@@ -28,6 +29,7 @@ fn main() -> ExitCode {
     let trials = roll::ALL
         .iter()
         .chain(repair::ALL)
+        .chain(recovery::ALL)
         .chain(health::ALL)
         .chain(pages::ALL)
         .map(|(name, scenario)| {

@@ -168,7 +168,7 @@ pub fn decide<'a>(
         (_, Some(last)) => check_last_complete(&candidates, last)?,
         (_, None) => {
             let min_isr = image.min_insync_replicas(topic.name(), factor);
-            check_restored(&candidates, best, (factor, min_isr))?
+            check_restored(&candidates, best, min_isr)?
         }
     };
     let is_lossless =
@@ -231,7 +231,7 @@ fn check_last_complete(
 fn check_restored(
     candidates: &[Candidate<'_>],
     best: &LogPosition,
-    (factor, min_isr): (usize, usize),
+    min_isr: usize,
 ) -> Result<bool, RecoveryBlocker> {
     let brokers_with = |is_counted: &dyn Fn(&Candidate<'_>) -> bool| -> Vec<NodeId> {
         let counted = candidates.iter().filter(|found| is_counted(found));
@@ -239,11 +239,7 @@ fn check_restored(
     };
     let without_peers = brokers_with(&|found| found.state.brokers.is_none());
     block_if_any(without_peers, RecoveryBlocker::PeersUnknown)?;
-    // A single copy with records was not on the lost disk, and cannot have been rebuilt in part.
-    let is_only = is_only_copy(candidates, factor);
-    let lost_disk = brokers_with(&|found| {
-        found.state.loss == Some(Loss::Everything) && !(is_only && found.log.end > 0)
-    });
+    let lost_disk = brokers_with(&|found| found.state.loss == Some(Loss::Everything));
     let lost_count = lost_disk.len();
     if lost_count >= min_isr {
         block_if_any(lost_disk, RecoveryBlocker::DataLost)?;

@@ -52,6 +52,11 @@ impl LogPosition {
     /// Whether this log has, or has deleted, every record of `other` that can have been committed.
     #[must_use]
     pub fn covers(&self, other: &Self) -> bool {
+        // An unclean election may have abandoned this log's history, high watermark included.
+        let epochs = self.last_epoch().zip(other.last_epoch());
+        if epochs.is_some_and(|(own, others)| own < others) {
+            return false;
+        }
         if other.end <= self.committed_end() {
             return true;
         }

@@ -1,1 +1,267 @@
+use std::collections::{BTreeMap, BTreeSet};
 
+use types::{DirectoryId, LeaderEpoch, NodeId, Offset};
+
+use super::*;
+use crate::derive::Loss;
+use crate::testing::{cluster, first_partition, nodes, partition, register, then, topic, uuid};
+use crate::{MetadataImage, restored, v1};
+
+const NOW_MS: i64 = 1_800_000_000_000;
+
+/// The brokers' reports about partition `t-0`, and the metadata in which it lacks a complete replica.
+struct Scene {
+    image: MetadataImage,
+    reports: BTreeMap<NodeId, (LogReport, RecoveryState)>,
+}
+
+impl Scene {
+    /// A backup of brokers 1 to 3 was restored, and no broker is back yet.
+    fn restored(replicas: &[i32]) -> Self {
+        let backup = then(
+            &cluster(3),
+            &[topic(1, "t"), partition(1, 0, replicas).into()],
+        );
+        Self {
+            image: restored(&backup, NodeId(9), NOW_MS).expect("there is room"),
+            reports: BTreeMap::new(),
+        }
+    }
+
+    /// Replicas 1 to 3 have lost power, and broker 3 was the last to leave the ELR.
+    fn power_cut() -> Self {
+        let offline = v1::Partition {
+            leader: None,
+            isr: Vec::new(),
+            last_known_elr: vec![3],
+            leader_epoch: 9,
+            ..partition(1, 0, &[1, 2, 3])
+        };
+        Self {
+            image: then(&cluster(3), &[topic(1, "t"), offline.into()]),
+            reports: BTreeMap::new(),
+        }
+    }
+
+    /// A live broker that knows brokers 1 to 3 reports this log. Returns its report, to be edited.
+    fn report(&mut self, id: i32, log: LogPosition) -> &mut (LogReport, RecoveryState) {
+        if !self.image.is_live(NodeId(id)) {
+            let process = v1::RegisterBroker {
+                fenced: false,
+                ..register(id, 100)
+            };
+            self.image = then(&self.image, &[process.into()]);
+        }
+        let report = LogReport {
+            position: Some(log),
+            is_durable: false,
+        };
+        let state = RecoveryState {
+            brokers: Some(nodes(&[1, 2, 3]).into_iter().collect()),
+            loss: None,
+            directories: BTreeSet::new(),
+        };
+        self.reports.insert(NodeId(id), (report, state));
+        self.reports.get_mut(&NodeId(id)).expect("inserted")
+    }
+
+    fn with(mut self, logs: [LogPosition; 3]) -> Self {
+        for (id, log) in (1..).zip(logs) {
+            self.report(id, log);
+        }
+        self
+    }
+
+    fn lose(&mut self, ids: &[i32], loss: Option<Loss>, is_durable: bool) {
+        for id in ids {
+            let (report, state) = self.reports.get_mut(&NodeId(*id)).expect("reported");
+            (state.loss, report.is_durable) = (loss, is_durable);
+        }
+    }
+
+    /// The leader, and the offset from which it may lack records.
+    fn decide(&self, accepted: AcceptedLoss) -> Result<(i32, Option<Offset>), RecoveryBlocker> {
+        let known = self
+            .reports
+            .values()
+            .flat_map(|(_, state)| state.brokers.iter().flatten().copied());
+        let brokers = self
+            .image
+            .brokers()
+            .map(|broker| broker.id)
+            .chain(known)
+            .collect();
+        let report_of = |id| self.reports.get(&id).map(|(report, state)| (report, state));
+        let (topic, partition) = (
+            self.image.topic("t").expect("exists"),
+            first_partition(&self.image, 1),
+        );
+        let election = decide(
+            &self.image,
+            (topic, &partition),
+            &brokers,
+            &report_of,
+            accepted,
+        )?;
+        assert_eq!(election.partition.validate(), Ok(()));
+        Ok((
+            election.partition.leader.expect("elected").0,
+            election.may_lack_from,
+        ))
+    }
+
+    fn lossless(&self) -> Result<i32, RecoveryBlocker> {
+        self.decide(AcceptedLoss::Nothing).map(|(leader, _)| leader)
+    }
+}
+
+/// A log from offset 0 with these epochs and their first offsets.
+fn log(epochs: &[(i32, Offset)], end: Offset, high_watermark: Offset) -> LogPosition {
+    let epochs: Vec<_> = epochs
+        .iter()
+        .map(|&(epoch, first)| (LeaderEpoch(epoch), first))
+        .collect();
+    LogPosition::new(0, end, high_watermark, &epochs)
+}
+
+fn prefix(end: Offset) -> LogPosition {
+    log(&[(0, 0)], end, 0)
+}
+
+/// Record 1 of epoch 0 is on brokers 1 and 3, and was committed by a leader that wrote nothing. Broker 2 has another.
+fn figure_eight() -> [LogPosition; 3] {
+    [
+        prefix(2),
+        log(&[(0, 0), (1, 1)], 2, 1),
+        log(&[(0, 0), (2, 2)], 2, 1),
+    ]
+}
+
+#[test]
+fn a_log_that_retention_has_emptied_wins_against_a_stale_one() {
+    let emptied = || LogPosition::new(10, 10, 0, &[]);
+    for stale in [prefix(4), prefix(10)] {
+        let scene = Scene::restored(&[1, 2, 3]).with([stale, emptied(), emptied()]);
+        assert_eq!(scene.lossless(), Ok(2));
+    }
+}
+
+#[test]
+fn diverging_logs_wait_unless_a_high_watermark_shows_which_records_were_committed() {
+    let scene = Scene::restored(&[2, 1, 3]).with(figure_eight());
+    assert_eq!(scene.lossless(), Err(RecoveryBlocker::LogsDiverge));
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(2))));
+    // Broker 2 was elected uncleanly, and its checkpoint is outdated.
+    let abandoned = || log(&[(0, 0)], 100, 100);
+    let elected = log(&[(0, 0), (1, 50)], 60, 50);
+    let scene = Scene::restored(&[1, 2, 3]).with([abandoned(), elected, abandoned()]);
+    assert_eq!(scene.lossless(), Err(RecoveryBlocker::LogsDiverge));
+    let new_leader = log(&[(0, 0), (1, 5)], 7, 6);
+    let scene = Scene::restored(&[1, 2, 3]).with([prefix(90), new_leader, prefix(5)]);
+    assert_eq!(scene.lossless(), Ok(2));
+}
+
+#[test]
+fn a_restore_waits_for_brokers_that_only_other_brokers_know_of() {
+    for own in [LogPosition::default(), prefix(3)] {
+        let mut scene = Scene::restored(&[1]).with(Default::default());
+        scene.report(1, own).1.brokers = Some(nodes(&[1, 4]).into_iter().collect());
+        assert_eq!(
+            scene.lossless(),
+            Err(RecoveryBlocker::BrokersMissing(nodes(&[4])))
+        );
+        scene.report(4, prefix(8));
+        assert_eq!(scene.lossless(), Ok(4));
+    }
+}
+
+#[test]
+fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
+    let mut scene = Scene::restored(&[1]).with(Default::default());
+    assert_eq!(scene.lossless(), Ok(1));
+    scene.lose(&[1], Some(Loss::Everything), false);
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::DataLost(nodes(&[1])))
+    );
+    scene.report(1, prefix(5)).1.loss = Some(Loss::Everything);
+    assert!(scene.lossless().is_err(), "this log may be an old stray");
+    scene.report(2, LogPosition::default()).1 = RecoveryState::default();
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::PeersUnknown(nodes(&[2])))
+    );
+    scene.report(2, LogPosition::default()).0.position = None;
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::LogsUnreadable(nodes(&[2])))
+    );
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(5))));
+}
+
+#[test]
+fn a_restore_tolerates_fewer_lossy_brokers_than_min_insync_replicas() {
+    let mut scene = Scene::restored(&[1, 2, 3]).with([prefix(3), prefix(7), prefix(5)]);
+    scene.lose(&[1], Some(Loss::Unflushed), false);
+    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
+    scene.lose(&[3], Some(Loss::Unflushed), false);
+    assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
+    assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((2, Some(7))));
+    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
+    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
+}
+
+#[test]
+fn logs_of_a_later_history_than_the_metadata_are_not_elected() {
+    let later = log(&[(i32::MAX, 0)], 1, 0);
+    let scene = Scene::restored(&[1]).with([later, prefix(0), prefix(0)]);
+    assert_eq!(
+        scene.lossless(),
+        Err(RecoveryBlocker::LaterHistory(NodeId(1)))
+    );
+}
+
+#[test]
+fn after_a_power_cut_only_a_durable_topic_recovers_without_accepting_loss() {
+    let mut scene = Scene::power_cut().with(figure_eight());
+    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
+    assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((1, None)));
+    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), false);
+    assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
+    assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((1, Some(2))));
+    for loss in [None, Some(Loss::Everything)] {
+        scene.lose(&[3], loss, true);
+        let blocked = Err(RecoveryBlocker::DataLost(nodes(&[3])));
+        assert_eq!(scene.decide(AcceptedLoss::Unflushed), blocked);
+    }
+}
+
+#[test]
+fn a_high_watermark_beyond_every_log_disproves_that_a_topic_was_durable() {
+    let mut scene = Scene::power_cut().with([log(&[(0, 0)], 4, 9), prefix(5), prefix(5)]);
+    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
+    assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
+}
+
+#[test]
+fn the_recovery_state_keeps_peers_and_losses_until_the_restore_is_over() {
+    let disks = |ids: &[u8]| ids.iter().map(|id| DirectoryId(uuid(*id))).collect();
+    let pending = Scene::restored(&[1]).image;
+    let mut state = RecoveryState::at_start(&[], disks(&[1, 2]), false);
+    assert!(!state.add_brokers(&pending) && state.brokers.is_none());
+    assert!(state.add_brokers(&cluster(4)) && state.remove_outdated(&cluster(4), NodeId(1)));
+    let text = state.to_string();
+    assert_eq!(RecoveryState::parse(&text).as_ref(), Some(&state));
+    assert!((0..text.len() - 1).all(|end| RecoveryState::parse(&text[..end]).is_none()));
+
+    let start =
+        |ids, is_lossy| RecoveryState::at_start(std::slice::from_ref(&state), disks(ids), is_lossy);
+    assert_eq!(start(&[1, 2, 3], false).loss, None);
+    assert_eq!(start(&[1, 2], true).loss, Some(Loss::Unflushed));
+    let mut replaced = start(&[1, 3], false);
+    assert!(!replaced.remove_outdated(&pending, NodeId(2)));
+    assert_eq!(
+        (replaced.loss, replaced.brokers),
+        (Some(Loss::Everything), state.brokers)
+    );
+}

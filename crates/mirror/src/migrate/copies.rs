@@ -18,9 +18,10 @@ use super::snapshot::{PartitionOffsets, SourceSnapshot, ids};
 use crate::board::Board;
 use crate::copy::Family;
 use crate::formats::Position;
-use crate::groups::Translator;
+use crate::groups::{self, Translator};
 use crate::pair::{is_same_topic, partitions_of};
 use crate::records::Batches as _;
+use crate::settings::Choice;
 use crate::stretch::Stretch;
 use crate::topics::{self, Listed, configs};
 use crate::verify::{Findings, verify};
@@ -42,6 +43,8 @@ pub(super) type Differences = BTreeMap<String, String>;
 pub(super) struct CopyReconciler {
     /// Without it only compacted topics are compared, once: nothing else reveals a missed tombstone.
     compares_all: bool,
+    /// The copies whose deletion the operator has confirmed.
+    deletable: Vec<String>,
     translator: Translator,
     compared: HashMap<String, ComparedTopic>,
     recreated: HashSet<String>,
@@ -57,9 +60,10 @@ struct ComparedTopic {
 }
 
 impl CopyReconciler {
-    pub(super) fn new(compares_all: bool) -> Self {
+    pub(super) fn new(compares_all: bool, deletable: Vec<String>) -> Self {
         Self {
             compares_all,
+            deletable,
             ..Self::default()
         }
     }
@@ -74,6 +78,12 @@ impl CopyReconciler {
         let positions = stored_positions(pair, board, snapshot).await?;
         let ledger = MigrationLedger::read(pair).await?;
         let (deleted, _kept) = orphans(pair, &ledger, &positions, &snapshot.listed).await?;
+        // A broker that has just started may list no topics at all, so one response is no ground for a deletion.
+        if let Some(name) = deleted.iter().find(|name| !self.deletable.contains(name)) {
+            return Err(Error::State(format!(
+                "the source has stopped listing {name}; run the cut-over again, which names the copies that it deletes"
+            )));
+        }
         delete(pair, &deleted).await?;
         for name in deleted {
             board.tell(format!("deleted {name}, which was deleted in the source"));
@@ -305,6 +315,12 @@ impl CopyReconciler {
                      leave it out with --exclude-topics"
                 )));
             }
+            if let Some(group) = group_with_own_offsets(pair, name).await? {
+                return Err(Error::State(format!(
+                    "{name} differs, and group {group} has read it in the target: {why}; delete the group's offsets or the \
+                     topic there, or leave it out with --exclude-topics"
+                )));
+            }
             board.warn(format!("{name} is copied again: {why}"));
             let described = gate::describe(&pair.target, vec![name.clone()]).await?;
             let own = described
@@ -408,6 +424,19 @@ pub(super) async fn is_in_use(pair: &Pair, positions: &Positions, copy: &Topic) 
         }
     }
     Ok(false)
+}
+
+/// A group of the target that has committed offsets for a copy itself. Recreating the copy would delete them.
+async fn group_with_own_offsets(pair: &Pair, topic: &str) -> Result<Option<String>> {
+    let ledger = MigrationLedger::read(pair).await?;
+    let all = groups::read(&pair.target, &Choice::all()).await?;
+    let found = all.into_iter().find(|group| {
+        group.offsets.iter().any(|(partition, committed)| {
+            let place = (group.name.clone(), partition.clone());
+            *partition.topic == *topic && ledger.committed.get(&place) != Some(&committed.offset)
+        })
+    });
+    Ok(found.map(|group| group.name))
 }
 
 /// Whether other producers have written any record of a copy.

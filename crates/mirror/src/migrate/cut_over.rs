@@ -21,7 +21,7 @@ const BEHIND_MAX: i64 = 100_000;
 const SUBJECT: &str = "the cut-over";
 
 /// How a migration ends.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct CutOver {
     /// Producers count as stopped when no record has come for this long.
     pub quiet_for: Duration,
@@ -29,6 +29,8 @@ pub struct CutOver {
     pub closes_source: bool,
     /// Whether all topics are read in both clusters and compared. Without it only the compacted ones are, once.
     pub compares: bool,
+    /// The copies that may be deleted: those that the confirmed plan has named.
+    pub deleted_topics: Vec<String>,
 }
 
 /// What has moved.
@@ -93,10 +95,10 @@ impl Migration {
     ) -> Result<Summary> {
         let mut run = CutOverRun {
             migration: self,
+            reconciler: CopyReconciler::new(how.compares, how.deleted_topics.clone()),
             how,
             board,
             progress,
-            reconciler: CopyReconciler::new(how.compares),
             translator: Translator::default(),
         };
         loop {
@@ -231,13 +233,15 @@ impl CutOverRun<'_> {
         settings::take_over(pair, self.board, &snapshot.listed).await?;
         let quotas = access::source_quotas(pair).await?.unwrap_or_default();
         access::copy_quotas(&pair.target, &quotas, false).await?;
+        // The ACLs may deny the last record. This one keeps a later migration from deleting topics that are in use.
+        let names = topics::source_names(&snapshot.listed);
+        migration.record_moved(&names, false).await?;
         let mut acl_count = 0;
         if migration.copies_acls {
             let (all, _unknown_count) = access::moving_acls(pair).await?;
             acls::create(&pair.target, &all).await?;
             acl_count = all.len();
         }
-        let names = topics::source_names(&snapshot.listed);
         match migration.record_moved(&names, true).await {
             Err(error) if acl_count > 0 && access::is_denied(&error) => self.board.warn(format!(
                 "everything has moved, but the copied ACLs keep this principal from recording that: {error}"

@@ -160,9 +160,16 @@ impl Migration {
                     never = self.follow(&board, progress) => match never {},
                 }
             };
+            let seated = async {
+                match seat.lost().await {
+                    // The copied ACLs may deny this principal its own topics. If that matters, `moving` fails, too.
+                    Err(error) if access::is_denied(&error) => std::future::pending().await,
+                    lost => lost,
+                }
+            };
             tokio::select! {
                 moved = moving => moved,
-                lost = seat.lost() => Err(lost.err().unwrap_or_else(|| {
+                lost = seated => Err(lost.err().unwrap_or_else(|| {
                     Error::State(format!("this process has lost its place in group {}", own.group))
                 })),
             }

@@ -3,6 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
 
 use types::{PartitionIndex, TopicId, TopicPartition};
 
@@ -14,6 +18,7 @@ use crate::{DiscardedRecords, Error};
 
 const STATE_FILE: &str = "recovery-state";
 const STATE_BYTES_MAX: u64 = 1 << 20;
+const OFFLINE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A stray folder that is to be opened again.
 struct StrayFolder<'a> {
@@ -48,18 +53,36 @@ impl LogDirs {
     /// Writes the file `recovery-state` to each online directory, durably. Returns whether all have it now. A copy that
     /// cannot be replaced is removed, which also works on a full disk: an outdated one would be believed.
     pub fn write_recovery_state(&self, text: &str) -> bool {
-        let disk = &self.deps.disk;
-        let write = |dir: &&Dir| {
-            let path = dir.path().join(STATE_FILE);
-            let Err(error) = disk.replace(&path, text.as_bytes(), true) else {
-                return true;
-            };
-            let error = dir.state().on_error(Error::io(&path, error));
-            tracing::warn!(%error, "cannot store the recovery state");
-            drop(disk.remove(&path).and_then(|()| disk.sync_dir(dir.path())));
-            false
+        let write = |dir: &Dir| {
+            let (disk, text) = (Arc::clone(&self.deps.disk), text.to_owned());
+            let folder = dir.path().to_owned();
+            let (sender, result) = mpsc::channel();
+            // A disk that hangs must not hold up the caller once its directory is offline.
+            thread::Builder::new().spawn(move || {
+                let path = folder.join(STATE_FILE);
+                let written = disk.replace(&path, text.as_bytes(), true);
+                if written.is_err() {
+                    drop(disk.remove(&path).and_then(|()| disk.sync_dir(&folder)));
+                }
+                drop(sender.send(written));
+            })?;
+            loop {
+                match result.recv_timeout(OFFLINE_CHECK_INTERVAL) {
+                    Ok(written) => return written,
+                    Err(RecvTimeoutError::Timeout) if !dir.is_offline() => {}
+                    Err(error) => return Err(std::io::Error::other(error)),
+                }
+            }
         };
-        self.online().filter(|dir| !write(dir)).count() == 0
+        let mut is_stored = true;
+        for dir in self.online() {
+            if let Err(error) = write(dir) {
+                let error = dir.state().on_error(Error::io(dir.path(), error));
+                tracing::warn!(%error, "cannot store the recovery state");
+                is_stored = false;
+            }
+        }
+        is_stored
     }
 
     /// The notes about discarded records in all online directories.

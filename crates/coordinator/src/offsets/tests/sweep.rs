@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use metadata::v1;
+
 use super::world::{DAY, World, request};
 use crate::shard::Shard;
 
@@ -123,6 +125,27 @@ fn offsets_of_topics_that_were_deleted_while_nobody_led_go_with_the_next_sweep()
     world.pass(CHECK);
     assert_eq!(world.written(), "a: t-0 †");
     assert_eq!(world.fetch("a"), "u-0 = 2");
+}
+
+#[test]
+fn offsets_of_partitions_that_restored_metadata_lack_go_even_if_the_partition_is_added_again() {
+    let partition = |index| v1::Partition {
+        topic_id: vec![1; 16].into(),
+        index,
+        replicas: vec![1],
+        isr: vec![1],
+        ..v1::Partition::default()
+    };
+    let mut world = World::new();
+    world.commit("g", &[4, 5]);
+    world.written();
+    world.change(&[partition(0).into()]);
+    let at_election = world.image.clone();
+    world.change(&[partition(1).into()]);
+    world.fail_over_with(|shard| shard.find_orphaned_offsets(&at_election));
+    assert_eq!(world.fetch("g"), "t-0 = 4");
+    world.pass(Duration::from_secs(1));
+    assert_eq!(world.written(), "g: t-1 †");
 }
 
 #[test]

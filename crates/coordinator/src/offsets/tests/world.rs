@@ -74,6 +74,11 @@ impl World {
 
     /// Another broker loads the log.
     pub(super) fn fail_over(&mut self) {
+        self.fail_over_with(|_| {});
+    }
+
+    /// As [`World::fail_over`], with a step between the replay and the first request.
+    pub(super) fn fail_over_with(&mut self, on_replayed: impl FnOnce(&mut Shard)) {
         let mut shard = Shard::loading();
         for record in &self.log {
             // What is read back is what was written down.
@@ -82,6 +87,7 @@ impl World {
             shard.replay(&decoded.expect("our own"));
         }
         let end = i64::try_from(self.log.len()).expect("short");
+        on_replayed(&mut shard);
         self.shard = shard;
         let at = surroundings(self.now, &self.image, &self.settings);
         self.shard.on_loaded(&at, end, end);
@@ -101,7 +107,7 @@ impl World {
         self.change(&[v1::RemoveTopic { topic_id }.into()]);
     }
 
-    fn change(&mut self, records: &[MetadataRecord]) {
+    pub(super) fn change(&mut self, records: &[MetadataRecord]) {
         let offset = self.image.offset() + 1;
         let (image, delta) = replay(&self.image, offset, records).expect("records that fit");
         self.image = image;

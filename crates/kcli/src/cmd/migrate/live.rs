@@ -95,6 +95,7 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
         ));
     }
     let cut_over = run.cut_over.then_some(CutOver {
+        deleted_topics: plan.deleted_topics.clone(),
         quiet_for: run.quiet_for,
         closes_source: !run.leave_open,
         compares: !run.no_compare,

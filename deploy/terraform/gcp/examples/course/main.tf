@@ -53,6 +53,9 @@ module "raudal" {
   disk_gb        = 10
   protect        = false
 
+  # If all machines are reset at once, the cluster comes back by itself, perhaps without the last second's records.
+  settings = { "raudal.auto.recovery.enable" = "true" }
+
   nodes = {
     1 = { zone = "${var.region}-a" }
     2 = { zone = "${var.region}-b" }

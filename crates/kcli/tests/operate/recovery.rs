@@ -1,0 +1,51 @@
+//! Recovery after a power cut of all machines, as `kcli` shows it.
+
+use std::fs;
+use std::path::Path;
+use std::thread::park_timeout;
+use std::time::{Duration, Instant};
+
+use crate::Scenario;
+use crate::cluster::Cluster;
+
+/// All of them.
+pub(crate) const ALL: &[(&str, Scenario)] = &[(
+    "durable_topics_return_from_a_power_cut_and_health_says_why_others_do_not",
+    power_cut,
+)];
+
+fn power_cut(binary: &Path) {
+    let cluster = Cluster::start(binary, 3);
+    cluster
+        .kcli("topic create durable -p 1 -r 3 -c flush.messages=1")
+        .ok();
+    cluster.kcli("topic create plain -p 1 -r 3").ok();
+    for topic in ["durable", "plain"] {
+        cluster
+            .kcli(&format!("perf produce {topic} -n 10 --size 10"))
+            .ok();
+    }
+    for node in 1..=3 {
+        cluster.kcli(&format!("dev kill {node}")).ok();
+        let boot_id = cluster.path(&format!("dev/node-{node}/data/boot-id"));
+        fs::write(boot_id, "another boot").expect("written");
+    }
+    cluster.kcli(&cluster.start_line(binary));
+
+    let deadline = Instant::now() + Duration::from_secs(120);
+    loop {
+        let health = cluster.kcli("cluster health").stderr;
+        if health.contains("cannot recover plain-0: all in-sync") && !health.contains("durable") {
+            break;
+        }
+        assert!(Instant::now() < deadline, "{health}");
+        park_timeout(Duration::from_millis(200));
+    }
+    cluster.kcli("partition elect-unclean plain --yes").ok();
+    cluster.kcli("cluster health --wait 120s --brokers 3").ok();
+    cluster.kcli("cluster health --brokers 4").exits(10);
+    for topic in ["durable", "plain"] {
+        let records = cluster.kcli(&format!("consume {topic} --from-beginning -e -o jsonl"));
+        assert_eq!(records.ok().stdout.lines().count(), 10, "{topic}");
+    }
+}
