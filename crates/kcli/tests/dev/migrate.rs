@@ -334,7 +334,7 @@ pub(crate) fn missing_permissions(binary: &Path) {
             (offset(target, "g") == Some(1))
                 .then_some(())
                 .ok_or_else(|| mirror.log())
-        })
+        });
     };
     await_sync();
     mirror.await_line("group hidden");

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::thread::park_timeout;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::Scenario;
 use crate::cluster::Cluster;
@@ -32,13 +32,12 @@ fn power_cut(binary: &Path) {
     }
     cluster.kcli(&cluster.start_line(binary));
 
-    let deadline = Instant::now() + Duration::from_secs(120);
-    loop {
+    for attempt in 1.. {
         let health = cluster.kcli("cluster health").stderr;
         if health.contains("cannot recover plain-0: all in-sync") && !health.contains("durable") {
             break;
         }
-        assert!(Instant::now() < deadline, "{health}");
+        assert!(attempt < 500, "{health}");
         park_timeout(Duration::from_millis(200));
     }
     cluster.kcli("partition elect-unclean plain --yes").ok();

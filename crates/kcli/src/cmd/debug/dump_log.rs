@@ -7,15 +7,13 @@ use clap::Args;
 use protocol::records::{Batch, BatchHeader, ControlRecord, EndTxnMarker, Record, TimestampType};
 use serde_json::{Value, json};
 
-use super::dump_segment::{Placed, Segment};
+use super::dump_segment::{Placed, Segment, read_records};
 use super::{dump_aborts, events};
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{Cell, Column, Fact, Format, Report, Rows, Table, fact, note};
 use crate::{bytes_text, group_records, when};
-
-const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Show the batches of segment files, without a broker.
 #[derive(Debug, Args)]
@@ -338,15 +336,6 @@ fn marker(batch: &Batch) -> Option<EndTxnMarker> {
         ControlRecord::EndTxn(marker) => Some(marker),
         ControlRecord::Other { .. } => None,
     }
-}
-
-pub(super) fn read_records(batch: &Batch) -> Result<Vec<Record>, String> {
-    let records = batch
-        .records(DECOMPRESSED_BYTES_MAX)
-        .map_err(|error| error.to_string())?;
-    records
-        .map(|record| record.map_err(|error| error.to_string()))
-        .collect()
 }
 
 impl DumpedRecord {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::records::{Batch, BatchHeader, HEADER_LEN};
+use protocol::records::{Batch, BatchHeader, HEADER_LEN, Record};
 use storage::disk::{Disk as _, DiskFile, RealDisk};
 
 /// The largest batch that is read. A larger size means a damaged header.
@@ -100,4 +100,15 @@ impl Segment {
         }
         Ok(buffer.into())
     }
+}
+
+/// The records of a batch, or why they cannot be read.
+pub(super) fn read_records(batch: &Batch) -> Result<Vec<Record>, String> {
+    const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
+    let records = batch
+        .records(DECOMPRESSED_BYTES_MAX)
+        .map_err(|error| error.to_string())?;
+    records
+        .map(|record| record.map_err(|error| error.to_string()))
+        .collect()
 }

@@ -12,7 +12,7 @@ use protocol::records::{Batch, Outcome, Record, TimestampType};
 use storage::adoption::UnopenedLog;
 use types::TopicPartition;
 
-use super::dump_log::read_records;
+use super::dump_segment::read_records;
 use super::export_check::{CheckedSegment, check, is_in_transaction};
 use super::export_files::logs_of;
 use super::transaction_outcomes::TransactionOutcomes;

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use protocol::records::{Batch, ControlRecord};
 use types::{LeaderEpoch, Offset};
 
-use super::dump_log::read_records;
-use super::dump_segment::{Segment, UNUSED};
+use super::dump_segment::{Segment, UNUSED, read_records};
 use super::export_files::{ExportedLog, SegmentFile, failed};
 use super::transaction_outcomes::TransactionOutcomes;
 use crate::failure::{Failure, Result};
