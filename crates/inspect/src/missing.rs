@@ -122,7 +122,25 @@ async fn leader_lacks(
     }
     let end = admin
         .client()
-        .epoch_end(name, partition, last_epoch.0)
+        .epoch_and_end(name, partition, last_epoch.0)
         .await;
-    end.is_ok_and(|end| end < records.end_offset)
+    end.is_ok_and(|found| !reaches(found, last_epoch, records.end_offset))
+}
+
+/// Whether a leader's epoch and its end offset include a record of `last_epoch` just below `end_offset`. A leader that
+/// never had `last_epoch` responds with an earlier one, whose records at these offsets are different ones.
+const fn reaches((epoch, end): (i32, Offset), last_epoch: LeaderEpoch, end_offset: Offset) -> bool {
+    epoch == last_epoch.0 && end >= end_offset
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_longer_log_of_an_earlier_epoch_does_not_have_the_discarded_records() {
+        assert!(reaches((4, 2), LeaderEpoch(4), 2));
+        assert!(!reaches((4, 1), LeaderEpoch(4), 2));
+        assert!(!reaches((3, 9), LeaderEpoch(4), 2));
+    }
 }

@@ -24,6 +24,7 @@ pub mod mutant;
 pub mod net;
 pub mod plan;
 pub mod quorum;
+pub mod recovery;
 pub mod run;
 pub mod scene;
 pub mod trace;

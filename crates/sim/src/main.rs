@@ -11,6 +11,7 @@
 //!
 //! Mistakes in the product are only there if it runs as `cargo xtask mutants --`.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::process::ExitCode;
 
@@ -50,6 +51,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
             "--groups" => arguments.options.scene = Scene::Groups,
             "--transactions" => arguments.options.scene = Scene::Transactions,
             "--voters" => arguments.options.scene = Scene::Voters,
+            "--recovery" => arguments.options.scene = Scene::Recovery,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
             "--runs" => arguments.runs = Some(number(&value()?)?),
@@ -88,6 +90,7 @@ fn run_seeds(arguments: &Arguments) -> ExitCode {
     };
     let runs = arguments.runs.unwrap_or(default);
     let (mut steps, mut acked, mut committed) = (0, 0, 0);
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in first..first.saturating_add(runs) {
         let options = Options {
             seed,
@@ -100,6 +103,9 @@ fn run_seeds(arguments: &Arguments) -> ExitCode {
         steps += outcome.step_count;
         acked += outcome.acked_count;
         committed += outcome.committed_count;
+        for (what, count) in &outcome.counts {
+            *counts.entry(what).or_default() += count;
+        }
         if let Some(violation) = &outcome.violation {
             print(&format!(
                 "seed {seed} after {} seeds: {violation}",
@@ -111,6 +117,9 @@ fn run_seeds(arguments: &Arguments) -> ExitCode {
             }
             return ExitCode::FAILURE;
         }
+    }
+    for (what, count) in counts {
+        print(&format!("{count:>8} {what}"));
     }
     print(&format!(
         "{runs} seeds, {steps} steps, {acked} records and {committed} commits acknowledged, 0 violations"

@@ -148,6 +148,7 @@ impl Mutant {
     pub fn scene(self) -> Scene {
         match self {
             Self::Product(name) if name.starts_with("coordinator::") => Scene::Groups,
+            Self::Product(name) if name.starts_with("recovery::") => Scene::Recovery,
             Self::Product(name) if name.starts_with("quorum::") => Scene::Voters,
             Self::Product(name) if name.starts_with("transactions::") => Scene::Transactions,
             Self::Glue(mutant) if Glue::OF_TRANSACTIONS.contains(&mutant) => Scene::Transactions,

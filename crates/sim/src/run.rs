@@ -1,11 +1,14 @@
 //! One seed, one run; and which of its faults a failure needs.
 
+use std::any::Any;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::invariants::Violation;
 use crate::mutant::{self, Mutant};
 use crate::plan::Plan;
+use crate::recovery::{self, plan::RecoveryPlan};
 use crate::scene::Scene;
 use crate::voters;
 use crate::world::World;
@@ -40,6 +43,8 @@ pub struct Outcome {
     pub ended_at: std::time::Duration,
     /// The trace, if it was kept.
     pub trace: Vec<String>,
+    /// How often each result of a recovery has occurred.
+    pub counts: BTreeMap<&'static str, u64>,
 }
 
 /// Runs a seed.
@@ -50,6 +55,11 @@ pub fn run(options: &Options) -> Outcome {
         plan.steps = options.left_of(plan.steps);
         return voters::run(&plan, options.mutant, options.is_traced);
     }
+    if options.scene == Scene::Recovery {
+        let mut plan = RecoveryPlan::of(options.seed);
+        plan.steps = options.left_of(plan.steps);
+        return recovery::run(&plan, options.mutant, options.is_traced);
+    }
     let mut plan = options.plan();
     plan.faults = options.left_of(plan.faults);
     mutant::set(options.mutant);
@@ -57,9 +67,7 @@ pub fn run(options: &Options) -> Outcome {
     let result = catch_unwind(AssertUnwindSafe(|| world.run()));
     mutant::set(None);
     if let Err(panic) = result {
-        let text = panic.downcast_ref::<String>().cloned();
-        let text = text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-        world.violated("no panic", text.unwrap_or_else(|| "a panic".to_owned()));
+        world.violated("no panic", panic_text(&*panic));
     }
     Outcome {
         violation: world.truth.violation.take(),
@@ -68,7 +76,15 @@ pub fn run(options: &Options) -> Outcome {
         acked_count: world.truth.acked_count(),
         ended_at: world.now,
         trace: world.trace.into_lines(),
+        counts: BTreeMap::new(),
     }
+}
+
+/// The message of a panic that was caught.
+pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
+    text.unwrap_or("a panic").to_owned()
 }
 
 /// Leaves out faults one by one, as long as the same promise is broken. Bounded by the square of the
@@ -99,12 +115,12 @@ pub fn shrink(options: &Options) -> Options {
 }
 
 impl Options {
-    /// What the seed stands for, unless it is about voters.
+    /// What the seed stands for, unless it is about voters or recovery.
     fn plan(&self) -> Plan {
         match self.scene {
             Scene::Groups => Plan::with_groups(self.seed),
             Scene::Transactions => Plan::with_transactions(self.seed),
-            Scene::Topics | Scene::Voters => Plan::of(self.seed),
+            Scene::Topics | Scene::Voters | Scene::Recovery => Plan::of(self.seed),
         }
     }
 
@@ -120,6 +136,11 @@ impl Options {
         if self.scene == Scene::Voters {
             let plan = voters::plan::Plan::of(self.seed);
             let steps = plan.steps.iter().map(ToString::to_string);
+            return (plan.to_string(), steps.collect());
+        }
+        if self.scene == Scene::Recovery {
+            let plan = RecoveryPlan::of(self.seed);
+            let steps = plan.steps.iter().map(|step| format!("{:?}", step.action));
             return (plan.to_string(), steps.collect());
         }
         let plan = self.plan();
@@ -145,6 +166,7 @@ impl fmt::Display for Options {
             Scene::Groups => write!(f, " --groups")?,
             Scene::Transactions => write!(f, " --transactions")?,
             Scene::Voters => write!(f, " --voters")?,
+            Scene::Recovery => write!(f, " --recovery")?,
         }
         if !self.without.is_empty() {
             let list: Vec<String> = self.without.iter().map(usize::to_string).collect();

@@ -12,4 +12,6 @@ pub enum Scene {
     Transactions,
     /// The voters of the real metadata quorum.
     Voters,
+    /// Restores and power cuts, over the real logs.
+    Recovery,
 }

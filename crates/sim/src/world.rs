@@ -340,7 +340,7 @@ const fn target(event: &Event) -> Option<NodeId> {
     }
 }
 
-fn settings() -> Settings {
+pub(crate) fn settings() -> Settings {
     Settings {
         num_partitions: 1,
         default_replication_factor: 1,

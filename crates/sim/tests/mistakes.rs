@@ -106,6 +106,21 @@ const KILLERS: &[(&str, u64)] = &[
     ("quorum::LossForgotten", 7),
     ("quorum::LossNotMadeGood", 4),
     ("quorum::LiveLeaderDeposed", 30),
+    ("recovery::EmptiedLogLoses", 1),
+    ("recovery::LaterEpochWinsRestore", 1),
+    ("recovery::LaterEpochWinsPowerCut", 1),
+    ("recovery::NewBrokersNotAwaited", 1),
+    ("recovery::FormerReplicasSuffice", 1),
+    ("recovery::StrayKeptByReusedName", 1),
+    ("recovery::OrphanedOffsetsKept", 1),
+    ("recovery::PartitionAddedBeforeOffsets", 1),
+    ("recovery::ReplacedDiskUnnoticed", 1),
+    ("recovery::AddedPartitionReusesEpochs", 1),
+    ("recovery::LossCountedFromLogEnd", 1),
+    ("recovery::StrayForgetsLogStart", 1),
+    ("recovery::DisplacedLogNotNoted", 1),
+    ("recovery::DurableTopicWaits", 1),
+    ("recovery::ReturnedStrayNotRecovered", 1),
 ];
 
 /// Mistakes that need hundreds or thousands of seeds: `sim --mutants` hunts them.

@@ -9,11 +9,14 @@ use sim::scene::Scene;
 const SEEDS: u64 = 60;
 /// And with voters, which take longer.
 const VOTERS_SEEDS: u64 = 30;
+/// And with restores and power cuts.
+const RECOVERY_SEEDS: u64 = 100;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
     assert_repeats(3, Scene::Topics);
     assert_repeats(8, Scene::Topics);
+    assert_repeats(3, Scene::Recovery);
 }
 
 #[test]
@@ -47,4 +50,20 @@ fn sound_voters_break_no_promise() {
     let acked = one + other;
     println!("{VOTERS_SEEDS} seeds, {acked} topics created");
     assert!(acked > VOTERS_SEEDS * 50, "the runs do something: {acked}");
+}
+
+#[test]
+fn restores_and_power_cuts_break_no_promise() {
+    let (one, other) = on_two_threads(|half| {
+        let mut lossless = 0;
+        for seed in (1..=RECOVERY_SEEDS).filter(|seed| seed % 2 == half) {
+            let (options, outcome) = outcome(seed, Scene::Recovery);
+            assert_eq!(outcome.violation, None, "{options}");
+            lossless += outcome.counts.get("elected: without loss").unwrap_or(&0);
+        }
+        lossless
+    });
+    let lossless = one + other;
+    println!("{RECOVERY_SEEDS} seeds, {lossless} partitions recovered without loss");
+    assert!(lossless > RECOVERY_SEEDS / 2, "the runs do something");
 }

@@ -46,7 +46,7 @@ impl Consumer {
         let client = self.client.clone();
         self.events.push(Box::pin(async move {
             let asked = (&partition, leader_epoch, fetched_epoch);
-            let end = epoch_end(&client, node_id, asked).await;
+            let end = epoch_end(&client, node_id, asked).await.map(|(_, end)| end);
             Event::Validated {
                 partition,
                 node_id,
@@ -118,6 +118,21 @@ impl Client {
         leader_epoch: i32,
     ) -> Result<Offset> {
         let asked = (partition, leader.leader_epoch, leader_epoch);
+        Ok(epoch_end(self, leader.leader, asked).await?.1)
+    }
+
+    /// As [`Client::epoch_end`], with the epoch that ends there. That is an earlier one if the leader's log has never had
+    /// the requested epoch.
+    ///
+    /// # Errors
+    /// The request failed. It is not repeated.
+    pub async fn epoch_and_end(
+        &self,
+        partition: &TopicPartition,
+        leader: &Partition,
+        leader_epoch: i32,
+    ) -> Result<(i32, Offset)> {
+        let asked = (partition, leader.leader_epoch, leader_epoch);
         epoch_end(self, leader.leader, asked).await
     }
 }
@@ -126,7 +141,7 @@ async fn epoch_end(
     client: &Client,
     node_id: i32,
     (key, current_leader_epoch, leader_epoch): (&TopicPartition, i32, i32),
-) -> Result<Offset> {
+) -> Result<(i32, Offset)> {
     let connection = client.broker(node_id).await?;
     let version = connection.version(ApiKey::OffsetForLeaderEpoch)?;
     let request = OffsetForLeaderEpochRequest {
@@ -149,7 +164,7 @@ async fn epoch_end(
         reason: "the answer lacks the partition".to_owned(),
     })?;
     Error::check(answer.error_code, None, what)?;
-    Ok(answer.end_offset)
+    Ok((answer.leader_epoch, answer.end_offset))
 }
 
 #[cfg(test)]

@@ -143,11 +143,19 @@ fn grow(
         }
     };
     let first = PartitionIndex::try_from(topic.partition_count()).unwrap_or(PartitionIndex::MAX);
+    // A broker may still have the log of a partition with this index, which a restore has removed. Restored epochs
+    // exceed all of that log's, so replication truncates it instead of continuing it.
+    let epochs = topic
+        .partitions()
+        .map(|(_, partition)| partition.leader_epoch.0);
+    let leader_epoch = epochs.min().unwrap_or_default();
     (first..)
         .zip(&assignment)
         .map(|(index, replicas)| {
             let partition = placement::new_partition(image, topic.id(), index, replicas);
-            Ok(partition.map_err(Refusal::Assignment)?.into())
+            let mut partition = partition.map_err(Refusal::Assignment)?;
+            partition.leader_epoch = leader_epoch;
+            Ok(partition.into())
         })
         .collect()
 }
@@ -174,4 +182,41 @@ fn manual<'a>(
     lists
         .map(|list| placement::check_manual(image, list, factor))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use types::LeaderEpoch;
+
+    use super::*;
+    use crate::decide::testing::{CONTROLLER, Cluster, registration};
+
+    fn add_partition(cluster: &mut Cluster) -> LeaderEpoch {
+        let request = CreatePartitionsRequest {
+            topics: vec![CreatePartitionsTopic {
+                name: Str::from("t"),
+                count: 2,
+                assignments: None,
+            }],
+            ..CreatePartitionsRequest::default()
+        };
+        let random = &mut cluster.random;
+        let decision = create_partitions(&cluster.image, &cluster.settings, random, &request);
+        cluster.commit(&decision.records);
+        cluster.partition("t", 1).leader_epoch
+    }
+
+    #[test]
+    fn a_partition_that_is_added_again_after_a_restore_shares_no_epoch_with_the_former_one() {
+        let mut cluster = Cluster::of(1);
+        cluster.create("t", &[&[1]]);
+        let backup = cluster.image.clone();
+        assert_eq!(add_partition(&mut cluster), LeaderEpoch::ZERO);
+        cluster.fence(1);
+        let former = cluster.partition("t", 1).leader_epoch;
+        let restored = metadata::restored(&backup, CONTROLLER, 1_800_000_000_000);
+        cluster.image = restored.expect("there is room");
+        cluster.join(&registration(1));
+        assert!(add_partition(&mut cluster) > former);
+    }
 }

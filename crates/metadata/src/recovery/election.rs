@@ -38,7 +38,7 @@ pub enum AcceptedLoss {
 pub struct RecoveryElection {
     /// The partition with its leader.
     pub partition: PartitionRegistration,
-    /// The leader's log end offset if acknowledged records from there on may be lost; `None` if none are.
+    /// The first offset from which acknowledged records may be lost; `None` if none are.
     pub may_lack_from: Option<Offset>,
 }
 
@@ -179,8 +179,23 @@ pub fn decide<'a>(
     }
     Ok(RecoveryElection {
         partition: led_by(image, partition, &candidates, best)?,
-        may_lack_from: (!is_lossless).then_some(best.end),
+        may_lack_from: (!is_lossless).then(|| certain_end(&candidates, best, last_complete)),
     })
+}
+
+/// Below this offset `best` has all acknowledged records. Its further records may be uncommitted ones of a former leader,
+/// at offsets whose acknowledged records are lost.
+fn certain_end(
+    candidates: &[Candidate<'_>],
+    best: &LogPosition,
+    last_complete: Option<NodeId>,
+) -> Offset {
+    let last = candidates
+        .iter()
+        .find(|found| Some(found.broker) == last_complete);
+    let last = last.filter(|last| last.log.end <= best.end && best.covers(last.log));
+    last.map_or(0, |last| last.log.end)
+        .max(best.committed_end())
 }
 
 fn block_if_any(
@@ -206,7 +221,11 @@ fn most_complete<'a>(
     let with_records = || candidates.iter().filter(|found| found.log.end > 0);
     let best = with_records().max_by_key(|found| {
         let log = found.log;
-        let has_required = required.is_none_or(|required| log.covers(required.log));
+        // A longer log that ends in an earlier epoch has records that an unclean election has given up.
+        let is_current = |last| log.last_epoch().is_none_or(|epoch| Some(epoch) >= last);
+        let has_required = required.is_none_or(|required| {
+            log.covers(required.log) && is_current(required.log.last_epoch())
+        });
         let covered = with_records().filter(|other| log.covers(other.log)).count();
         (has_required, covered, log.last_epoch(), log.end)
     });
@@ -301,4 +320,59 @@ fn led_by(
     next.isr = vec![leader];
     next.last_known_elr.clear();
     Ok(next)
+}
+
+#[cfg(test)]
+mod tests {
+    use types::LeaderEpoch;
+
+    use super::*;
+    use crate::testing::{cluster, first_partition, partition, then, topic};
+
+    /// A log from offset 0 whose records all have one epoch.
+    fn log(epoch: i32, high_watermark: Offset, end: Offset) -> LogPosition {
+        LogPosition::new(0, end, high_watermark, &[(LeaderEpoch(epoch), 0)])
+    }
+
+    /// The leader and `may_lack_from` after a power cut in which broker 1 was the last complete replica.
+    fn after_power_cut(logs: [LogPosition; 2]) -> (Option<NodeId>, Option<Offset>) {
+        let image = then(
+            &cluster(2),
+            &[topic(1, "t"), partition(1, 0, &[1, 2]).into()],
+        );
+        let offline = PartitionRegistration {
+            leader: None,
+            leader_epoch: LeaderEpoch(9),
+            isr: Vec::new(),
+            last_known_elr: vec![NodeId(1)],
+            ..first_partition(&image, 1)
+        };
+        let state = RecoveryState {
+            loss: Some(Loss::Unflushed),
+            ..RecoveryState::default()
+        };
+        let [first, second] = logs.map(|log| LogReport {
+            position: Some(log),
+            is_durable: false,
+        });
+        let report_of = |id| Some((if id == NodeId(1) { &first } else { &second }, &state));
+        let found = (image.topic("t").expect("it exists"), &offline);
+        let brokers = BTreeSet::from([NodeId(1), NodeId(2)]);
+        let election = decide(&image, found, &brokers, &report_of, AcceptedLoss::Unflushed);
+        let election = election.expect("all replicas have reported");
+        (election.partition.leader, election.may_lack_from)
+    }
+
+    #[test]
+    fn records_that_may_never_have_been_committed_do_not_hide_a_loss() {
+        let elected = |from| (Some(NodeId(2)), Some(from));
+        assert_eq!(after_power_cut([log(0, 0, 2), log(0, 1, 5)]), elected(2));
+        assert_eq!(after_power_cut([log(0, 0, 2), log(0, 4, 5)]), elected(4));
+    }
+
+    #[test]
+    fn a_history_that_was_given_up_does_not_replace_that_of_the_last_complete_replica() {
+        let elected = after_power_cut([log(3, 0, 2), log(0, 5, 5)]);
+        assert_eq!(elected, (Some(NodeId(1)), Some(2)));
+    }
 }

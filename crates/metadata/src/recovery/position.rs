@@ -70,7 +70,7 @@ impl LogPosition {
     }
 
     /// All records below this offset are known to be committed. Only committed records are ever deleted.
-    fn committed_end(&self) -> Offset {
+    pub(super) fn committed_end(&self) -> Offset {
         self.high_watermark.min(self.end).max(self.start)
     }
 

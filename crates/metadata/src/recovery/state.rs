@@ -38,7 +38,10 @@ impl RecoveryState {
     #[must_use]
     pub fn at_start(copies: &[Self], directories: BTreeSet<DirectoryId>, is_lossy: bool) -> Self {
         let known = copies.iter().filter_map(|copy| copy.brokers.clone());
-        let has_lost_disk = |copy: &Self| !copy.directories.is_subset(&directories);
+        // `raudal format --restore` gives a directory a new id, but it still has its copy.
+        let has_lost_disk = |copy: &Self| {
+            !copy.directories.is_subset(&directories) && copies.len() < copy.directories.len()
+        };
         let loss = if copies.is_empty() || copies.iter().any(has_lost_disk) {
             Some(Loss::Everything)
         } else {

@@ -150,7 +150,7 @@ fn a_log_that_retention_has_emptied_wins_against_a_stale_one() {
 fn diverging_logs_wait_unless_a_high_watermark_shows_which_records_were_committed() {
     let scene = Scene::restored(&[2, 1, 3]).with(figure_eight());
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::LogsDiverge));
-    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(2))));
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(0))));
     // Broker 2 was elected uncleanly, and its checkpoint is outdated.
     let abandoned = || log(&[(0, 0)], 100, 100);
     let elected = log(&[(0, 0), (1, 50)], 60, 50);
@@ -196,7 +196,7 @@ fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
         scene.lossless(),
         Err(RecoveryBlocker::LogsUnreadable(nodes(&[2])))
     );
-    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(5))));
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(0))));
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn a_restore_tolerates_fewer_lossy_brokers_than_min_insync_replicas() {
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
     scene.lose(&[3], Some(Loss::Unflushed), false);
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
-    assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((2, Some(7))));
+    assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((2, Some(0))));
     scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
 }
@@ -258,6 +258,8 @@ fn the_recovery_state_keeps_peers_and_losses_until_the_restore_is_over() {
         |ids, is_lossy| RecoveryState::at_start(std::slice::from_ref(&state), disks(ids), is_lossy);
     assert_eq!(start(&[1, 2, 3], false).loss, None);
     assert_eq!(start(&[1, 2], true).loss, Some(Loss::Unflushed));
+    let renamed = RecoveryState::at_start(&[state.clone(), state.clone()], disks(&[1, 3]), false);
+    assert_eq!(renamed.loss, None);
     let mut replaced = start(&[1, 3], false);
     assert!(!replaced.remove_outdated(&pending, NodeId(2)));
     assert_eq!(

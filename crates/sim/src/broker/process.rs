@@ -284,7 +284,7 @@ impl World {
     }
 }
 
-fn features() -> BTreeMap<Arc<str>, SupportedLevels> {
+pub(crate) fn features() -> BTreeMap<Arc<str>, SupportedLevels> {
     let features = FEATURES.iter().map(|feature| {
         let levels = SupportedLevels {
             min: feature.min_level,

@@ -15,6 +15,7 @@ mod panics;
 pub mod plan;
 mod truth;
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,6 +78,7 @@ pub fn run(plan: &Plan, mutant: Option<Mutant>, is_traced: bool) -> Outcome {
             acked_count: truth.acked_count(),
             ended_at: truth.now(),
             trace,
+            counts: BTreeMap::new(),
         }
     });
     errands.end();

@@ -151,6 +151,7 @@ impl LogDirs {
         };
         let path = self.rename(dir, topic_partition, &name)?;
         self.sync_names(dir)?;
+        self.keep_log_start(dir, topic_partition, &path);
         dir.forget(topic_partition);
         Ok(path)
     }

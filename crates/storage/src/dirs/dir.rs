@@ -132,6 +132,8 @@ pub(super) struct Dir {
     /// Logs in this directory that could not be opened. As long as there are any, no shutdown counts as clean, and the
     /// boot id of the last run stays, so that the next start still assumes lost writes.
     failed_logs: Mutex<HashSet<TopicPartition>>,
+    /// Strays that were brought back and are not open yet. They may have been set aside unread after a power cut.
+    pub(super) returned_strays: Mutex<HashSet<TopicPartition>>,
     boot: Boot,
     is_reported_offline: AtomicBool,
     /// Held while a log is reopened, so that it is not deleted meanwhile, and while deleted logs are renamed.
@@ -203,6 +205,7 @@ impl Dir {
             removals: Mutex::default(),
             has_marker: AtomicBool::new(has_marker),
             failed_logs: Mutex::default(),
+            returned_strays: Mutex::default(),
             boot: Boot {
                 stored: last_boot,
                 is_needed: is_new,
@@ -235,6 +238,7 @@ impl Dir {
             removals: Mutex::default(),
             has_marker: AtomicBool::new(false),
             failed_logs: Mutex::default(),
+            returned_strays: Mutex::default(),
             boot: Boot::default(),
             is_reported_offline: AtomicBool::new(false),
             reopening: Mutex::default(),
@@ -338,6 +342,7 @@ impl Dir {
 
     pub(super) fn note_opened_log(&self, tp: &TopicPartition) {
         self.failed_logs.lock().remove(tp);
+        self.returned_strays.lock().remove(tp);
     }
 
     pub(super) fn has_failed_logs(&self) -> bool {
@@ -379,7 +384,7 @@ impl Dir {
         }
         let mut offsets = lines.offsets.clone();
         offsets.extend(open);
-        self.write_file(which, &offsets)?;
+        self.write_file(which, &offsets, !lines.stale.is_empty())?;
         *lines = Lines {
             offsets,
             stale: HashSet::new(),
@@ -406,14 +411,20 @@ impl Dir {
         for which in Checkpoint::ALL {
             let lines = checkpoints.of(which);
             if lines.stale.contains(tp) {
-                self.write_file(which, &lines.offsets)?;
+                self.write_file(which, &lines.offsets, true)?;
                 lines.stale = HashSet::new();
             }
         }
         Ok(())
     }
 
-    fn write_file(&self, which: Checkpoint, offsets: &Offsets) -> Result<(), Error> {
+    /// `removes_lines` makes even high watermarks durable: a power cut would hand a removed line to the next log of that name.
+    fn write_file(
+        &self,
+        which: Checkpoint,
+        offsets: &Offsets,
+        removes_lines: bool,
+    ) -> Result<(), Error> {
         let Some(disk) = &self.disk else {
             return self.state.check();
         };
@@ -422,7 +433,7 @@ impl Dir {
         sorted.sort_unstable();
         let entries = sorted.iter().map(|(tp, offset)| (*tp, **offset));
         let text = checkpoint::format_offsets(entries);
-        let is_durable = which != Checkpoint::HighWatermark;
+        let is_durable = which != Checkpoint::HighWatermark || removes_lines;
         disk.replace(&path, &text, is_durable)
             .map_err(|e| self.state.on_error(Error::io(&path, e)))
     }

@@ -1,5 +1,6 @@
 //! Opens the logs found on disk, several at a time.
 
+use std::collections::HashSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,11 +13,11 @@ use types::{DirectoryId, Offset, TopicId, TopicPartition};
 use super::dir::{Checkpoint, Dir};
 use super::duplicate_logs::DuplicateLogs;
 use super::parallel::{LISTING_THREADS, for_each};
-use super::set_aside::DELETE_SUFFIX;
+use super::set_aside::{DELETE_SUFFIX, parse_deleted_name};
 use super::{LogDirs, OpenLog, Restart};
 use crate::files::names::{self, Kind};
 use crate::log::{Summary, read_topic_id};
-use crate::{Error, Log, LogConfig, OpenOptions, RecoveryReport};
+use crate::{Error, Log, LogConfig, OpenOptions, RecoveryReport, Shutdown};
 
 /// The name of Kafka's metadata log, which looks like a partition and is none of ours.
 const METADATA_LOG: &str = "__cluster_metadata";
@@ -112,16 +113,22 @@ impl LogDirs {
                 return Vec::new();
             }
         };
-        let mut found = Vec::new();
+        let (mut found, mut deleted) = (Vec::new(), HashSet::new());
         for entry in entries.into_iter().filter(|entry| entry.is_dir) {
             if entry.name.ends_with(DELETE_SUFFIX) {
                 let path = dir.path().join(&entry.name);
                 dir.removals.lock().add(0, [path]);
+                deleted.extend(parse_deleted_name(&entry.name));
                 continue;
             }
             let topic_partition = TopicPartition::from_dir_name(&entry.name);
             found.extend(topic_partition.filter(|tp| &*tp.topic != METADATA_LOG));
         }
+        // After a crash the checkpoints may still know a deleted log, whose folder would then pass for a lost one.
+        for name in &found {
+            deleted.remove(name);
+        }
+        deleted.iter().for_each(|name| dir.forget(name));
         found
     }
 
@@ -319,6 +326,10 @@ fn options(
         config,
         recovery_point: offset(Checkpoint::RecoveryPoint),
         log_start_offset: offset(Checkpoint::LogStart),
-        shutdown: dir.shutdown(),
+        shutdown: match dir.shutdown() {
+            Shutdown::FailedSync => Shutdown::FailedSync,
+            _ if dir.returned_strays.lock().contains(topic_partition) => Shutdown::PowerLoss,
+            shutdown => shutdown,
+        },
     }
 }

@@ -2,21 +2,23 @@
 //! discarded records.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-use types::{PartitionIndex, TopicId, TopicPartition};
+use types::{Offset, PartitionIndex, TopicId, TopicPartition};
 
 use super::LogDirs;
-use super::dir::Dir;
+use super::dir::{Checkpoint, Dir};
 use super::set_aside::parse_stray_name;
 use crate::log::read_topic_id;
 use crate::{DiscardedRecords, Error};
 
 const STATE_FILE: &str = "recovery-state";
+/// In a stray folder: the log start offset, which the directory's checkpoint forgets.
+const LOG_START_FILE: &str = "stray-log-start-offset";
 const STATE_BYTES_MAX: u64 = 1 << 20;
 const OFFLINE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -100,7 +102,7 @@ impl LogDirs {
 
     /// Renames stray folders to the name that `wanted` returns for their topic id and partition, so that
     /// [`LogDirs::load`] finds them. A log of another topic with that name is set aside; a log of the same topic is
-    /// newer than the stray, and stays. Their checkpoints are gone, so these logs are read in full.
+    /// newer than the stray, and stays. Their recovery points are gone, so these logs are read in full.
     ///
     /// # Errors
     /// The disk returned an error. Some strays may have been renamed.
@@ -118,13 +120,41 @@ impl LogDirs {
             // The log must not inherit the offsets of the one that had its name.
             self.online()
                 .try_for_each(|dir| dir.forget_durably(&name))?;
+            if let Some(start) = self.kept_log_start(&stray.path) {
+                let line = || [(name.clone(), start)].into();
+                stray.dir.write(Checkpoint::LogStart, line)?;
+            }
             let path = stray.dir.path().join(name.to_string());
             let renamed = self.deps.disk.rename(&stray.path, &path);
             renamed.map_err(|error| Error::io(&stray.path, error))?;
+            stray.dir.returned_strays.lock().insert(name.clone());
             self.sync_names(stray.dir)?;
             tracing::info!(partition = %name, "a log that was set aside is opened again");
         }
         Ok(())
+    }
+
+    /// Stores the log start offset in a folder that was just set aside, so that deleted records stay deleted if it is
+    /// opened again. A failure is logged.
+    pub(super) fn keep_log_start(&self, dir: &Dir, name: &TopicPartition, folder: &Path) {
+        let start = dir.offset(Checkpoint::LogStart, name).unwrap_or(0);
+        if self.kept_log_start(folder).unwrap_or(0) == start {
+            return;
+        }
+        let (disk, path) = (&self.deps.disk, folder.join(LOG_START_FILE));
+        if let Err(error) = disk.replace(&path, start.to_string().as_bytes(), true) {
+            tracing::warn!(path = %path.display(), %error, "cannot store the log start offset");
+            // The offset from an earlier time may be too high.
+            drop(disk.remove(&path));
+        }
+    }
+
+    fn kept_log_start(&self, folder: &Path) -> Option<Offset> {
+        let bytes = self
+            .deps
+            .disk
+            .read(&folder.join(LOG_START_FILE), STATE_BYTES_MAX);
+        String::from_utf8(bytes.ok()?).ok()?.parse().ok()
     }
 
     fn newest_strays(

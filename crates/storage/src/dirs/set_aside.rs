@@ -27,6 +27,12 @@ pub(super) fn deleted_name(topic_partition: &TopicPartition, now_ms: TimestampMs
     unique_name(topic_partition, now_ms, DELETE_SUFFIX)
 }
 
+/// The partition in the name of a folder that is to be deleted.
+pub(super) fn parse_deleted_name(name: &str) -> Option<TopicPartition> {
+    let (partition, _unique) = name.strip_suffix(DELETE_SUFFIX)?.rsplit_once('.')?;
+    TopicPartition::from_dir_name(partition)
+}
+
 /// The name of a folder that the metadata does not know; `None` if it would be too long. A folder with this name may
 /// already exist.
 pub(super) fn stray_name(topic_partition: &TopicPartition) -> Option<String> {

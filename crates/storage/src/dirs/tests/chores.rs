@@ -181,6 +181,76 @@ fn a_stray_comes_back_in_place_of_another_topic_with_its_name_and_without_its_of
 }
 
 #[test]
+fn deleted_records_stay_deleted_when_a_stray_comes_back() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    let log = create(&dirs, 0);
+    append(&log, 3);
+    log.lock().increment_log_start(2).unwrap();
+    close(&dirs, 1);
+    drop((log, dirs));
+    bench.open().load(&|_, _| LoadDecision::Stray);
+    let dirs = bench.open();
+    dirs.bring_back_strays(&|_, index| Some(tp(index))).unwrap();
+    dirs.load(&|_, _| LoadDecision::Open(config()));
+    assert_eq!(dirs.log(&tp(0)).unwrap().lock().log_start_offset(), 2);
+}
+
+#[test]
+fn a_stray_that_a_power_cut_has_torn_is_recovered_when_it_comes_back() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    append(&create(&dirs, 0), 2);
+    dirs.set_aside_stray(&tp(0)).unwrap();
+    close(&dirs, 1);
+    drop(dirs);
+    let path = Path::new("/d/a/t-0-stray/00000000000000000000.log");
+    let mut bytes = bench.disk.contents(path).unwrap();
+    *bytes.last_mut().unwrap() ^= 1;
+    bench.disk.overwrite(path, &bytes);
+    let dirs = bench.open();
+    dirs.bring_back_strays(&|_, index| Some(tp(index))).unwrap();
+    dirs.load(&|_, _| LoadDecision::Open(config()));
+    assert_eq!(dirs.log(&tp(0)).unwrap().lock().log_end_offset(), 1);
+}
+
+#[test]
+fn a_power_cut_does_not_hand_a_former_high_watermark_to_a_new_log() {
+    let bench = Bench::new();
+    let dirs = one(&bench);
+    append(&create(&dirs, 0), 7);
+    close(&dirs, 1);
+    drop(dirs);
+    bench
+        .disk
+        .open(Path::new("/d/a/replication-offset-checkpoint"))
+        .unwrap()
+        .sync()
+        .unwrap();
+    let dirs = one(&bench);
+    dirs.delete_log(&tp(0)).unwrap();
+    let log = create(&dirs, 0);
+    append(&log, 7);
+    log.lock().flush().unwrap();
+    drop((log, dirs));
+    bench.disk.crash(None);
+    let checkpoint = bench.text("/d/a/replication-offset-checkpoint");
+    assert_eq!(checkpoint, "0\n0\n");
+}
+
+#[test]
+fn a_log_that_was_deleted_just_before_a_crash_has_not_lost_its_folder() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    append(&create(&dirs, 0), 3);
+    close(&dirs, 1);
+    drop(dirs);
+    bench.open_and_load().delete_log(&tp(0)).unwrap();
+    bench.disk.kill();
+    assert!(!bench.open_and_load().has_lost_folder(&tp(0)));
+}
+
+#[test]
 fn the_records_of_a_displaced_log_are_noted_for_later_starts() {
     let bench = Bench::new();
     let dirs = bench.open_and_load();
