@@ -150,7 +150,7 @@ fn a_log_that_retention_has_emptied_wins_against_a_stale_one() {
 fn diverging_logs_wait_unless_a_high_watermark_shows_which_records_were_committed() {
     let scene = Scene::restored(&[2, 1, 3]).with(figure_eight());
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::LogsDiverge));
-    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(0))));
+    assert_eq!(scene.decide(AcceptedLoss::Anything), Ok((1, Some(1))));
     // Broker 2 was elected uncleanly, and its checkpoint is outdated.
     let abandoned = || log(&[(0, 0)], 100, 100);
     let elected = log(&[(0, 0), (1, 50)], 60, 50);
