@@ -38,7 +38,7 @@ output "commands" {
     ] : [],
     [
       "export KCLI_BOOTSTRAP_SERVER=${coalesce(local.outside, local.inside)}",
-      "kcli cluster health --wait 10m --brokers ${length(local.brokers)}",
+      "kcli cluster health --wait 10m --min-brokers ${length(local.brokers)}",
       "kcli topic create cities --partitions 6 --replication-factor ${local.replicas}",
       "kcli drill kill --restore ${local.gcloud}",
       "kcli cluster roll --upgrade 'sudo raudal-setup' ${local.gcloud}",

@@ -41,8 +41,8 @@ fn power_cut(binary: &Path) {
         park_timeout(Duration::from_millis(200));
     }
     cluster.kcli("partition elect-unclean plain --yes").ok();
-    cluster.kcli("cluster health --wait 120s --brokers 3").ok();
-    cluster.kcli("cluster health --brokers 4").exits(10);
+    cluster.kcli("cluster health --wait 120s --min-brokers 3").ok();
+    cluster.kcli("cluster health --min-brokers 4").exits(10);
     for topic in ["durable", "plain"] {
         let records = cluster.kcli(&format!("consume {topic} --from-beginning -e -o jsonl"));
         assert_eq!(records.ok().stdout.lines().count(), 10, "{topic}");

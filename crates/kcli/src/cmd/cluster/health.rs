@@ -16,7 +16,8 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   kcli cluster health                         exit code 0 if all is well, 10 if not
   kcli cluster health --wait 60s              give it a minute, also to come up at all
-  kcli cluster health --wait 5m --brokers 3   a new cluster: also wait for all its brokers
+  kcli cluster health --wait 5m --min-brokers 3
+                                              a new cluster: also wait for all its brokers
   kcli cluster health --watch                 a line whenever it changes; Ctrl-C ends
   kcli cluster health -o json | jq .reasons";
 
@@ -30,7 +31,7 @@ pub(crate) struct Health {
     wait: Option<Duration>,
     /// Fail unless this many brokers are up; a new cluster does not know of brokers that have not registered yet
     #[arg(long, value_name = "COUNT", conflicts_with = "watch")]
-    brokers: Option<usize>,
+    min_brokers: Option<usize>,
     /// Check again and again, and print a line when the result changes
     #[arg(
         long,
@@ -52,7 +53,7 @@ pub(crate) async fn run(health: &Health, context: &Context) -> Result {
     let until = Instant::now() + health.wait.unwrap_or_default();
     let health = loop {
         let is_last = Instant::now() + LOOK_EVERY >= until;
-        let pause = match look(context, health.brokers).await {
+        let pause = match look(context, health.min_brokers).await {
             Ok((health, _)) if health.is_healthy || is_last => break health,
             Ok((_, pause)) => pause.min(until.saturating_duration_since(Instant::now())),
             // A cluster that is still starting does not answer yet.
