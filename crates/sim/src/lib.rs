@@ -22,6 +22,7 @@ pub mod log;
 pub mod message;
 pub mod mutant;
 pub mod net;
+mod outcome;
 pub mod plan;
 pub mod quorum;
 pub mod recovery;

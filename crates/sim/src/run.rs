@@ -1,12 +1,12 @@
 //! One seed, one run; and which of its faults a failure needs.
 
-use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::invariants::Violation;
 use crate::mutant::{self, Mutant};
+pub use crate::outcome::Outcome;
+use crate::outcome::panic_text;
 use crate::plan::Plan;
 use crate::recovery::{self, plan::RecoveryPlan};
 use crate::scene::Scene;
@@ -26,25 +26,6 @@ pub struct Options {
     pub mutant: Option<Mutant>,
     /// Whether the trace is kept.
     pub is_traced: bool,
-}
-
-/// What came of it.
-#[derive(Debug)]
-pub struct Outcome {
-    /// The promise that was broken.
-    pub violation: Option<Violation>,
-    /// How many events happened.
-    pub step_count: u64,
-    /// How many commits of groups and of transactions were acknowledged.
-    pub committed_count: u64,
-    /// How many records were acknowledged to producers that asked for all.
-    pub acked_count: u64,
-    /// Virtual time at the end.
-    pub ended_at: std::time::Duration,
-    /// The trace, if it was kept.
-    pub trace: Vec<String>,
-    /// How often each result of a recovery has occurred.
-    pub counts: BTreeMap<&'static str, u64>,
 }
 
 /// Runs a seed.
@@ -78,13 +59,6 @@ pub fn run(options: &Options) -> Outcome {
         trace: world.trace.into_lines(),
         counts: BTreeMap::new(),
     }
-}
-
-/// The message of a panic that was caught.
-pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
-    text.unwrap_or("a panic").to_owned()
 }
 
 /// Leaves out faults one by one, as long as the same promise is broken. Bounded by the square of the

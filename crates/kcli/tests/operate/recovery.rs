@@ -41,7 +41,9 @@ fn power_cut(binary: &Path) {
         park_timeout(Duration::from_millis(200));
     }
     cluster.kcli("partition elect-unclean plain --yes").ok();
-    cluster.kcli("cluster health --wait 120s --min-brokers 3").ok();
+    cluster
+        .kcli("cluster health --wait 120s --min-brokers 3")
+        .ok();
     cluster.kcli("cluster health --min-brokers 4").exits(10);
     for topic in ["durable", "plain"] {
         let records = cluster.kcli(&format!("consume {topic} --from-beginning -e -o jsonl"));

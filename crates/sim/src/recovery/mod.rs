@@ -25,7 +25,7 @@ use types::Clock;
 
 use crate::invariants::Violation;
 use crate::mutant::{self, Mutant};
-use crate::run::{Outcome, panic_text};
+use crate::outcome::{Outcome, panic_text};
 use cluster::RecoveryCluster;
 use plan::RecoveryPlan;
 

@@ -93,7 +93,7 @@ impl RecoveryCluster<'_> {
                 self.start(id);
             }
             (RecoveryAction::AddBroker, ..) if self.machines.len() < BROKERS_MAX => {
-                self.add_broker()
+                self.add_broker();
             }
             (RecoveryAction::RetireBroker, _, Some(id), _) => self.retire(id),
             (RecoveryAction::Reassign, Some(key), ..) => self.reassign_at_random(key),

@@ -28,7 +28,7 @@ use tokio::task::LocalSet;
 
 use crate::draw::Draw;
 use crate::mutant::{self, Mutant};
-use crate::run::Outcome;
+use crate::outcome::Outcome;
 use machine::Cluster;
 use plan::Plan;
 use truth::Truth;
