@@ -198,7 +198,12 @@ impl RecoveryCluster<'_> {
                 continue;
             }
             let blocker = self.blocker_of(key);
-            let is_forked = self.ledger(key).is_forked;
+            // The logs of an abandoned history look like diverging ones, or like proof of a loss.
+            let is_forked = self.ledger(key).is_forked
+                && matches!(
+                    blocker,
+                    Some(RecoveryBlocker::LogsDiverge | RecoveryBlocker::UnflushedLost)
+                );
             let (count, is_justified) = self.judge_blocker(key, blocker.as_ref());
             self.count(count);
             if !is_justified && !is_forked {

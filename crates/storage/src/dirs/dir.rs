@@ -418,6 +418,12 @@ impl Dir {
         Ok(())
     }
 
+    /// Writes the checkpoints that still have lines which [`forget`](Self::forget) has removed.
+    pub(super) fn write_forgotten(&self) -> Result<(), Error> {
+        let mut all = Checkpoint::ALL.into_iter();
+        all.try_for_each(|which| self.write(which, Offsets::new))
+    }
+
     /// `removes_lines` makes even high watermarks durable: a power cut would hand a removed line to the next log of that name.
     fn write_file(
         &self,

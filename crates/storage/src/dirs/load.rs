@@ -87,6 +87,10 @@ impl LogDirs {
             }
         });
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
+            // After a crash, the lines of a log that was set aside would make its folder pass for a lost one.
+            if let Err(error) = dir.write_forgotten() {
+                tracing::warn!(path = %dir.path().display(), %error, "checkpoints not written");
+            }
             dir.on_recovered();
         }
         report.into_inner()

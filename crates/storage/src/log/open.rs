@@ -156,7 +156,7 @@ impl Log {
     /// Writes the topic id if the folder has none and the log is empty. That happens if the machine went down before
     /// the folder was synced.
     pub(crate) fn set_missing_topic_id(&mut self, topic_id: TopicId) -> Result<(), Error> {
-        if self.topic_id.is_none() && self.log_end_offset == 0 {
+        if self.topic_id.is_none() && self.log_end_offset == self.log_start_offset {
             self.topic_id = check_topic_id(&self.deps.disk, &self.dir, Some(topic_id))?;
         }
         Ok(())

@@ -239,6 +239,34 @@ fn a_power_cut_does_not_hand_a_former_high_watermark_to_a_new_log() {
 }
 
 #[test]
+fn a_log_that_was_set_aside_just_before_a_crash_has_not_lost_its_folder() {
+    let bench = Bench::new();
+    let dirs = bench.open_and_load();
+    append(&create(&dirs, 0), 3);
+    close(&dirs, 1);
+    drop(dirs);
+    bench.open().load(&|_, _| LoadDecision::Stray);
+    bench.disk.crash(None);
+    assert!(!bench.open_and_load().has_lost_folder(&tp(0)));
+}
+
+#[test]
+fn an_emptied_log_that_has_lost_its_topic_id_gets_it_again() {
+    let bench = Bench::new();
+    let dirs = one(&bench);
+    let log = create(&dirs, 0);
+    append(&log, 3);
+    log.lock().increment_log_start(3).unwrap();
+    close(&dirs, 1);
+    drop((log, dirs));
+    bench
+        .disk
+        .remove(Path::new("/d/a/t-0/partition.metadata"))
+        .unwrap();
+    assert_eq!(create(&one(&bench), 0).lock().topic_id(), Some(topic_id(9)));
+}
+
+#[test]
 fn a_log_that_was_deleted_just_before_a_crash_has_not_lost_its_folder() {
     let bench = Bench::new();
     let dirs = bench.open_and_load();
