@@ -7,14 +7,18 @@ use client::Admin;
 use client::admin::ClusterDescription;
 use client::metadata::Cluster;
 use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use rpc::audit::MissingRecords;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use types::{LeaderEpoch, Offset, TopicPartition};
 
 use crate::audit::audit_service;
 
 /// How long a broker may take to answer. Other checks report brokers that do not answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+
+/// How many notes about discarded records are compared with their leaders at once.
+const CHECKS_AT_ONCE: usize = 64;
 
 /// Records that a replica should have and has lost.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +40,8 @@ pub struct ClusterDataLoss {
     pub missing: Vec<Missing>,
     /// Records that a broker has truncated or set aside, and that the partition's leader does not have.
     pub discarded: Vec<Missing>,
+    /// How many further ranges of discarded records could not be compared with their leaders' logs.
+    pub unchecked_count: usize,
     /// Why the controller leaves partitions without a complete replica offline.
     pub recovery_blockers: Vec<String>,
 }
@@ -90,41 +96,45 @@ pub(crate) async fn data_loss(
             loss.recovery_blockers = report.recovery_blockers;
         }
     }
-    let checks = discarded
-        .into_iter()
-        .map(|(records, last_epoch)| async move {
-            let is_lacking =
-                timeout(within, leader_lacks(admin, topics, &records, last_epoch)).await;
-            (is_lacking == Ok(true)).then_some(records)
-        });
-    loss.discarded = join_all(checks).await.into_iter().flatten().collect();
+    loss.unchecked_count = discarded.len();
+    let checks = stream::iter(discarded).map(|(records, last_epoch)| async move {
+        let is_lacking = leader_lacks(admin, topics, &records, last_epoch).await;
+        (records, is_lacking)
+    });
+    let checks = checks.buffer_unordered(CHECKS_AT_ONCE);
+    let mut checks = std::pin::pin!(checks.take_until(sleep(within)));
+    while let Some((records, is_lacking)) = checks.next().await {
+        loss.unchecked_count -= usize::from(is_lacking.is_some());
+        loss.discarded
+            .extend((is_lacking == Some(true)).then_some(records));
+    }
     loss.discarded.sort();
     loss.missing.sort();
     loss
 }
 
-/// Whether the records that end in `last_epoch` are known to be absent from the leader's log. A leader that is offline or
-/// does not respond is reported by other checks.
+/// Whether the records that end in `last_epoch` are absent from the leader's log; `None` if the request has failed. A
+/// partition without a leader is reported by other checks.
 async fn leader_lacks(
     admin: &Admin,
     topics: &Cluster,
     records: &Missing,
     last_epoch: LeaderEpoch,
-) -> bool {
+) -> Option<bool> {
     let name = &records.partition;
     let topic = topics.topics.get(&name.topic);
     let partition = topic.and_then(|topic| topic.partition(name.partition));
     let Some(partition) = partition.filter(|_| last_epoch.is_known()) else {
-        return true;
+        return Some(true);
     };
     if !partition.has_leader() {
-        return false;
+        return Some(false);
     }
     let end = admin
         .client()
         .epoch_and_end(name, partition, last_epoch.0)
         .await;
-    end.is_ok_and(|found| !reaches(found, last_epoch, records.end_offset))
+    Some(!reaches(end.ok()?, last_epoch, records.end_offset))
 }
 
 /// Whether a leader's epoch and its end offset include a record of `last_epoch` just below `end_offset`. A leader that

@@ -107,6 +107,15 @@ pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
         );
     }
     reasons.extend(discarded(&look.data_loss.discarded));
+    if let count @ 1.. = look.data_loss.unchecked_count {
+        let message = format!(
+            "logs that were set aside and could not be compared with their leaders: {count}"
+        );
+        reasons.push(Reason {
+            remedy: Some(DISCARDED_REMEDY.to_owned()),
+            ..Reason::new("discardedRecordsUnchecked", message)
+        });
+    }
     let user_count = topics.partition_point(|faults| !is_internal(faults[0].topic));
     let (of_users, internal) = topics.split_at(user_count);
     let (named, others) = of_users.split_at(user_count.min(NAMED_TOPICS_MAX));

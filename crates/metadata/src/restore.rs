@@ -94,11 +94,16 @@ fn leaderless(
 ) -> Result<PartitionRegistration, Exhausted> {
     let leader_epoch = later("a leader epoch", partition.leader_epoch.0, now_ms)?;
     let partition_epoch = later("a partition epoch", partition.partition_epoch.0, now_ms)?;
+    // Version 0.2.0 recognizes a restored partition by this list.
+    let last_known_elr = match &partition.replicas[..] {
+        [_only] => Vec::new(),
+        all => all.to_vec(),
+    };
     Ok(PartitionRegistration {
         directories: vec![DirectoryId::ZERO; partition.replicas.len()],
         isr: Vec::new(),
         elr: Vec::new(),
-        last_known_elr: Vec::new(),
+        last_known_elr,
         leader: None,
         leader_epoch: LeaderEpoch(leader_epoch),
         partition_epoch: PartitionEpoch(partition_epoch),
@@ -148,7 +153,7 @@ impl PartitionRegistration {
 
     /// The replica that was the last to leave the ISR and ELR. It had all acknowledged records before its loss.
     ///
-    /// After a restore `last_known_elr` is empty, or, if version 0.2.0 has restored the metadata, lists all replicas.
+    /// After a restore `last_known_elr` lists all replicas, or none if there is only one.
     #[must_use]
     pub fn last_complete_replica(&self) -> Option<NodeId> {
         match self.last_known_elr[..] {

@@ -71,6 +71,18 @@ const reasons: Record<
     meaning: 'Its partitions are led by other brokers.',
     remedy: 'Replace the disk and start the broker again. It copies everything anew.',
   },
+  recoveryBlocked: {
+    title: () => 'Partitions cannot be recovered automatically',
+    meaning: 'After a restore or a power cut, no replica is known to have all acknowledged records.',
+    remedy:
+      'Start all brokers. If that is not enough, kcli partition elect-unclean elects a leader and may lose records.',
+  },
+  recordsDiscarded: {
+    title: () => 'A broker has discarded records',
+    meaning: 'It has truncated or set aside records that the leader lacks.',
+    remedy:
+      'Export what you need with kcli debug dump-log --events, then remove the folder discarded from its log directories.',
+  },
   recordsMissing: {
     title: () => 'Files of a log are gone',
     meaning: 'A replica lacks records that it once had.',

@@ -35,6 +35,7 @@ export default {
   leaderLost: (name, count) => `${each(name, count)}: no leader`,
   logOffline: (name, count) => `${each(name, count)}: a log cannot be opened`,
   logRepaired: (name, count) => `${each(name, count)}: unfinished records are cut off`,
+  logSetAside: (name, count) => `${each(name, count)}: a broker that is not a replica has set its log aside`,
   logTruncated: (name, count) => `${each(name, count)}: a copy is cut back to the leader’s log`,
   logsRecovered: name => `Broker ${name} has checked its logs after a crash`,
   partitionsAdded: (name, _, it) => `${name}: partitions ${it.before} → ${it.after}`,

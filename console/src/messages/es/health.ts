@@ -71,6 +71,19 @@ const es: typeof en = {
       meaning: 'Otros brokers lideran sus particiones.',
       remedy: 'Cambia el disco y vuelve a arrancar el broker. Lo copia todo de nuevo.',
     },
+    recoveryBlocked: {
+      title: () => 'Hay particiones que no se pueden recuperar automáticamente',
+      meaning:
+        'Tras una restauración o un corte de luz, no consta que ninguna réplica tenga todos los registros confirmados.',
+      remedy:
+        'Arranca todos los brokers. Si no basta, kcli partition elect-unclean elige un líder y puede perder registros.',
+    },
+    recordsDiscarded: {
+      title: () => 'Un broker ha descartado registros',
+      meaning: 'Ha truncado o apartado registros que el líder no tiene.',
+      remedy:
+        'Exporta lo que necesites con kcli debug dump-log --events y borra la carpeta discarded de sus directorios de log.',
+    },
     recordsMissing: {
       title: () => 'Faltan archivos de un log',
       meaning: 'A una réplica le faltan registros que ya tuvo.',

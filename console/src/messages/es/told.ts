@@ -34,6 +34,7 @@ const es: Record<keyof typeof en, Tell> = {
   leaderLost: (name, count) => `${each(name, count)}: sin líder`,
   logOffline: (name, count) => `${each(name, count)}: un log no se puede abrir`,
   logRepaired: (name, count) => `${each(name, count)}: se recortan registros incompletos`,
+  logSetAside: (name, count) => `${each(name, count)}: un broker que no es réplica ha apartado su log`,
   logTruncated: (name, count) => `${each(name, count)}: una copia se recorta según el log del líder`,
   logsRecovered: name => `El broker ${name} ha revisado sus logs tras una caída`,
   partitionsAdded: (name, _, it) => `${name}: particiones ${it.before} → ${it.after}`,

@@ -146,12 +146,16 @@ pub(crate) fn keep_directory(
     Ok(())
 }
 
-/// The high watermark for checkpoints; `None` if the broker does not have the partition.
+/// The high watermark for checkpoints; `None` if the broker does not have the partition, or if it waits for log recovery.
+/// A checkpoint beyond the log's end proves a loss then, and must not be replaced before the election.
 pub(crate) fn high_watermark(state: &BrokerState, partition: &TopicPartition) -> Option<Offset> {
     let partition = state
         .partitions
         .get_by_name(&partition.topic, partition.partition)?;
-    Some(partition.high_watermark())
+    let (image, (topic_id, index)) = (state.image(), partition.key());
+    let registration = image.partition(topic_id, index);
+    let is_recovering = registration.is_some_and(|found| found.lacks_complete_replica());
+    (!is_recovering).then(|| partition.high_watermark())
 }
 
 /// The replicas in a failed directory serve nothing until the next start.

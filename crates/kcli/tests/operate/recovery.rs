@@ -30,16 +30,15 @@ fn power_cut(binary: &Path) {
         let boot_id = cluster.path(&format!("dev/node-{node}/data/boot-id"));
         fs::write(boot_id, "another boot").expect("written");
     }
-    cluster.kcli(&cluster.start_line(binary));
+    // A checkpoint beyond the log's end is the proof of a loss, so it has to outlast a further restart.
+    let checkpoint = cluster.path("dev/node-1/data/replication-offset-checkpoint");
+    fs::write(&checkpoint, "0\n1\nplain 0 99\n").expect("written");
+    start_until_blocked(&cluster, binary);
+    cluster.kcli("dev stop 1").ok();
+    let stored = fs::read_to_string(&checkpoint).expect("read");
+    assert!(stored.contains("plain 0 99"), "{stored}");
+    start_until_blocked(&cluster, binary);
 
-    for attempt in 1.. {
-        let health = cluster.kcli("cluster health").stderr;
-        if health.contains("cannot recover plain-0: all in-sync") && !health.contains("durable") {
-            break;
-        }
-        assert!(attempt < 500, "{health}");
-        park_timeout(Duration::from_millis(200));
-    }
     cluster.kcli("partition elect-unclean plain --yes").ok();
     cluster
         .kcli("cluster health --wait 120s --min-brokers 3")
@@ -48,5 +47,20 @@ fn power_cut(binary: &Path) {
     for topic in ["durable", "plain"] {
         let records = cluster.kcli(&format!("consume {topic} --from-beginning -e -o jsonl"));
         assert_eq!(records.ok().stdout.lines().count(), 10, "{topic}");
+    }
+}
+
+/// Starts all nodes, and waits until only `plain` lacks a leader.
+fn start_until_blocked(cluster: &Cluster, binary: &Path) {
+    // The nodes keep running when the wait for `plain` times out.
+    let started = cluster.kcli(&cluster.start_line(binary).replace("120s", "1s"));
+    assert!(started.stderr.contains("not ready"), "{}", started.stderr);
+    for attempt in 1.. {
+        let health = cluster.kcli("cluster health").stderr;
+        if health.contains("cannot recover plain-0: all in-sync") && !health.contains("durable") {
+            break;
+        }
+        assert!(attempt < 500, "{health}");
+        park_timeout(Duration::from_millis(200));
     }
 }

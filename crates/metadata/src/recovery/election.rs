@@ -311,6 +311,12 @@ fn led_by(
         let silent: Vec<_> = silent.filter(|id| !next.replicas.contains(id)).collect();
         next.replicas.extend(silent);
         next.replicas.truncate(partition.replication_factor());
+        // A replica that is removed deletes its log. One that stays truncates it, and reports what the leader lacks.
+        let mut diverging: Vec<_> = candidates.iter().collect();
+        diverging.retain(|found| is_replica(&found.broker) && !best.covers(found.log));
+        diverging.retain(|found| !next.replicas.contains(&found.broker));
+        next.replicas
+            .extend(diverging.iter().map(|found| found.broker));
         next.directories = vec![DirectoryId::ZERO; next.replicas.len()];
         next.adding_replicas.clear();
         next.removing_replicas.clear();

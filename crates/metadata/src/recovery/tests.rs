@@ -79,8 +79,7 @@ impl Scene {
         }
     }
 
-    /// The leader, and the offset from which it may lack records.
-    fn decide(&self, accepted: AcceptedLoss) -> Result<(i32, Option<Offset>), RecoveryBlocker> {
+    fn elect(&self, accepted: AcceptedLoss) -> Result<RecoveryElection, RecoveryBlocker> {
         let known = self
             .reports
             .values()
@@ -104,6 +103,12 @@ impl Scene {
             accepted,
         )?;
         assert_eq!(election.partition.validate(), Ok(()));
+        Ok(election)
+    }
+
+    /// The leader, and the offset from which it may lack records.
+    fn decide(&self, accepted: AcceptedLoss) -> Result<(i32, Option<Offset>), RecoveryBlocker> {
+        let election = self.elect(accepted)?;
         Ok((
             election.partition.leader.expect("elected").0,
             election.may_lack_from,
@@ -266,4 +271,16 @@ fn the_recovery_state_keeps_peers_and_losses_until_the_restore_is_over() {
         (replaced.loss, replaced.brokers),
         (Some(Loss::Everything), state.brokers)
     );
+}
+
+#[test]
+fn a_former_replica_whose_log_diverges_stays_a_replica() {
+    let replicas_after = |first: LogPosition| {
+        let others = || log(&[(0, 0), (1, 1)], 2, 0);
+        let scene = Scene::restored(&[1]).with([first, others(), others()]);
+        let election = scene.elect(AcceptedLoss::Anything).expect("elected");
+        election.partition.replicas
+    };
+    assert_eq!(replicas_after(log(&[(0, 0)], 1, 0)), nodes(&[2]));
+    assert_eq!(replicas_after(log(&[(0, 0)], 2, 0)), nodes(&[2, 1]));
 }

@@ -98,9 +98,17 @@ pub(super) struct StoredReplica {
 }
 
 impl BrokerProcess {
-    pub(super) fn high_watermark(&self, name: &TopicPartition) -> Option<Offset> {
-        let replica = self.replicas.values().find(|replica| replica.name == *name);
-        replica.map(|replica| replica.high_watermark)
+    /// Mirrors the broker's `housekeeping::high_watermark`.
+    pub(super) fn high_watermark(
+        &self,
+        image: &MetadataImage,
+        name: &TopicPartition,
+    ) -> Option<Offset> {
+        let mut replicas = self.replicas.iter();
+        let (key, replica) = replicas.find(|(_, replica)| replica.name == *name)?;
+        let registration = image.partition(key.0, key.1);
+        let is_recovering = registration.is_some_and(|found| found.lacks_complete_replica());
+        (!is_recovering).then_some(replica.high_watermark)
     }
 }
 

@@ -165,12 +165,14 @@ impl RecoveryCluster<'_> {
     pub(super) fn end_process(&mut self, id: NodeId, end: ProcessEnd) {
         self.say(id, format_args!("{end:?}"));
         let survivors = self.draw.one_in(2).then(|| self.draw.number());
+        let image = self.image.clone();
         let machine = self.machine(id);
         if let Some(process) = machine.process.take()
             && end == ProcessEnd::Shutdown
         {
-            let closed =
-                (process.dirs).close(process.epoch.0, &|name| process.high_watermark(name));
+            let closed = (process.dirs).close(process.epoch.0, &|name| {
+                process.high_watermark(&image, name)
+            });
             closed.expect("the disk works");
         }
         if end == ProcessEnd::PowerCut {

@@ -241,7 +241,8 @@ impl RecoveryCluster<'_> {
     pub(super) fn housekeep(&mut self, id: NodeId) {
         let now_ms = self.clock.wall_ms();
         let process = self.process(id).expect("the broker runs");
-        let report = (process.dirs).housekeep(now_ms, &|name| process.high_watermark(name));
+        let report =
+            (process.dirs).housekeep(now_ms, &|name| process.high_watermark(&self.image, name));
         let starts = process.replicas.iter().map(|(key, replica)| {
             let start = replica.log.lock().log_start_offset();
             (*key, start.min(replica.high_watermark))

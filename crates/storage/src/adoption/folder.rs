@@ -1,5 +1,6 @@
 //! Reads what a partition's folder says about its log, without opening or changing the log.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -26,6 +27,8 @@ pub struct UnopenedLog {
     first_epoch_start: Offset,
     /// The base offsets in `known-segments`.
     known_bases: Vec<Offset>,
+    /// The ranges that `known-segments` lists as missing.
+    known_gaps: Vec<Range<Offset>>,
 }
 
 impl UnopenedLog {
@@ -56,11 +59,13 @@ impl UnopenedLog {
         let in_use = TopicPartition::from_dir_name(&name);
         let known = read(&**disk, &folder.join(KNOWN_SEGMENTS))?.unwrap_or_default();
         let known = checkpoint::parse_segments(&known).unwrap_or_default();
-        let bases = known.into_iter().filter(|(_, end)| end.is_none());
+        let bases = known.iter().filter(|(_, end)| end.is_none());
+        let gaps = known.iter().filter_map(|(from, end)| Some(*from..(*end)?));
         let mut log = Self {
             partition: in_use.clone().or_else(|| Self::set_aside_partition(&name)),
             has_topic_id: matches!(read_topic_id(disk, folder), Ok(Some(_))),
-            known_bases: bases.map(|(base, _)| base).collect(),
+            known_bases: bases.map(|(base, _)| *base).collect(),
+            known_gaps: gaps.collect(),
             ..Self::default()
         };
         let starts = folder.with_file_name(LOG_STARTS);
@@ -87,6 +92,21 @@ impl UnopenedLog {
         } else {
             self.checkpointed_start
         }
+    }
+
+    /// The first offset of undeleted records that `known-segments` proves to be missing: before the segment with
+    /// `first_base`, after the one with `last_base`, or in a gap that the broker has noted.
+    #[must_use]
+    pub fn first_missing(&self, first_base: Offset, last_base: Offset) -> Option<Offset> {
+        let start = self.log_start_offset(LeaderEpoch(0));
+        let is_outside =
+            |base: &Offset| (*base < first_base && start < first_base) || *base > last_base;
+        let outside = self.known_bases.iter().copied().filter(is_outside);
+        let gaps = self.known_gaps.iter().filter(|gap| gap.end > start);
+        outside
+            .chain(gaps.map(|gap| gap.start))
+            .min()
+            .map(|offset| offset.max(start))
     }
 
     /// Whether the log had a segment between these two base offsets.
