@@ -221,4 +221,11 @@ fn a_missing_segment_is_refused_and_a_gap_from_compaction_is_not() {
     assert_eq!(export(&rest).0, ["0:Lima"]);
     write("known-segments", "0\n3\n0\n1\n2\n");
     assert_refused(&rest, missing);
+    write("known-segments", "0\n3\n0\n2\n1 2\n");
+    assert_refused(&rest, "records from offset 1 on are missing");
+    write("known-segments", "0\n3\n0\n2\n3\n");
+    assert_refused(&rest, "records from offset 3 on are missing");
+    write("known-segments", "0\n2\n0\n2\n");
+    fs::remove_file(&files[0]).expect("removed");
+    assert_refused(&[&files[2]], "records from offset 0 on are missing");
 }

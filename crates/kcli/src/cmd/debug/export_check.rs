@@ -64,8 +64,27 @@ pub(super) fn check(
         checked.extend(file.is_selected.then_some(segment));
         previous = end;
     }
+    check_whole(log)?;
     outcomes.end_log();
     Ok(checked)
+}
+
+/// Refuses the export of all segments of a log that is known to lack records.
+fn check_whole(log: &ExportedLog) -> Result {
+    let ends = log
+        .segments
+        .first_key_value()
+        .zip(log.segments.last_key_value());
+    let is_whole = log.segments.values().all(|file| file.is_selected);
+    if let Some(((first, file), (last, _))) = ends.filter(|_| is_whole)
+        && let Some(offset) = log.folder.first_missing(*first, *last)
+    {
+        let reason =
+            format!("known-segments shows that records from offset {offset} on are missing");
+        return Err(failed(file.path.parent().unwrap_or(&file.path), reason)
+            .hint("use another replica, or export a copy of the folder without known-segments"));
+    }
+    Ok(())
 }
 
 /// Refuses a segment that does not continue the previous one. Compaction leaves gaps too, but it keeps the marker of every
