@@ -233,6 +233,15 @@ mod tests {
     }
 
     #[test]
+    fn offsets_that_no_log_reaches_cannot_overflow() {
+        let position = Position::decode(br#"{"offset":9223372036854775807}"#).unwrap();
+        assert_eq!(position.copied_end(), OFFSET_MAX + 1);
+        let mut stored = Vec::new();
+        put_anchor(&mut stored, Anchor::new(1, Offset::MAX));
+        assert_eq!(anchor(&mut &stored[..]), None);
+    }
+
+    #[test]
     fn a_checkpoint_is_read_whole_or_not_at_all() {
         let checkpoint = Checkpoint {
             group: "g".to_owned(),

@@ -278,10 +278,14 @@ impl Logs<'_> {
     /// written to meanwhile are left out.
     async fn by_key(&self, is_expiring: bool) -> Result<Findings> {
         let mut keys = Keys::default();
+        let first = self.originals(self.here.clone()).next().await?;
+        let mut copy_of_first = None;
         let mut copies = self.copies(self.there.clone());
         while let Some(copy) = copies.next().await? {
             let (key, digest) = keys.of(&copy.record)?;
-            key.copy = digest;
+            (key.copy, key.copy_offset) = (digest, copy.offset);
+            let is_first = first.as_ref().is_some_and(|first| copy.is_copy_of(first));
+            copy_of_first = copy_of_first.or(is_first.then_some(copy.offset));
         }
         // Asked again: the source may have dropped a record by now for one that came after the first look.
         let here = self.pair.source_bounds(self.partition);
@@ -290,12 +294,21 @@ impl Logs<'_> {
             let (key, digest) = keys.of(&original.record)?;
             (key.original, key.offset) = (digest, original.offset);
         }
+        let copied = || keys.all.values().filter(|key| key.offset < self.copied_end);
+        // Retention deletes from the start, so it cannot explain a key that follows a record which the source still has.
+        let shared = copied().filter(|key| key.original == key.copy);
+        let first_shared = shared.map(|key| key.copy_offset).chain(copy_of_first).min();
+        let may_have_expired = |key: &Key| {
+            is_expiring
+                && self.here.start > 0
+                && first_shared.is_none_or(|first| key.copy_offset < first)
+        };
         let mut findings = Findings::default();
-        for key in keys.all.values().filter(|key| key.offset < self.copied_end) {
+        for key in copied() {
             match (key.original, key.copy) {
                 (NO_RECORD | TOMBSTONE, NO_RECORD | TOMBSTONE) => {}
                 (original, copy) if original == copy => findings.same_count += 1,
-                (NO_RECORD, _) if is_expiring && self.here.start > 0 => {}
+                (NO_RECORD, _) if may_have_expired(key) => {}
                 (NO_RECORD, _) => findings.extra_count += 1,
                 (_, NO_RECORD) if is_expiring && self.there.start > 0 => {}
                 _ => {
@@ -319,12 +332,13 @@ struct Keys {
     all: HashMap<u64, Key>,
 }
 
-/// The digests of a key's newest record in each log, and its offset in the source.
+/// The digests of a key's newest record in each log, and its offsets in the source and in the copy.
 #[derive(Default)]
 struct Key {
     original: u64,
     copy: u64,
     offset: Offset,
+    copy_offset: Offset,
 }
 
 impl Keys {

@@ -220,6 +220,7 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
             "dev stop 1",
             "group reset g1 --to 1 --topics t",
             "group reset g2 --to 2 --topics t",
+            "group reset g3 --to 3 --topics t",
             "dev stop 2",
             "dev restart 1",
         ],
@@ -264,9 +265,13 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
         [Some(4), Some(2)]
     );
 
-    // An offset that a cut-over has committed is not the group's own, so it follows a reset in the source.
+    // An offset that a cut-over has committed is not the group's own, so it follows a reset or a deletion in the source.
     target.kcli(&clusters.line("reopen", "")).ok();
-    run_all(source, &["group reset g2 --to 0 --topics t"]);
+    assert_eq!(offset(target, "g3"), Some(3));
+    run_all(
+        source,
+        &["group reset g2 --to 0 --topics t", "group delete g3"],
+    );
     // Once they are copied, these ACLs lock the migration out of its own topics.
     run_all(
         source,
@@ -277,8 +282,8 @@ pub(crate) fn offline_coordinators_and_members_in_the_target(binary: &Path) {
     );
     clusters.cut_over("--leave-open").ok();
     assert_eq!(
-        [offset(target, "g1"), offset(target, "g2")],
-        [Some(4), Some(0)]
+        ["g1", "g2", "g3"].map(|group| offset(target, group)),
+        [Some(4), Some(0), None]
     );
 }
 

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use types::{Offset, TopicPartition, Uuid};
 
 use super::gate;
-use super::ledger::MigrationLedger;
+use super::ledger::{self, MigrationLedger};
 use super::snapshot::{PartitionOffsets, SourceSnapshot, ids};
 use crate::board::Board;
 use crate::copy::Family;
@@ -341,13 +341,13 @@ impl CopyReconciler {
                     .map(|(key, value)| (key.to_owned(), value.to_owned()))
                     .collect(),
             };
-            // The copy is only deleted if it can be created again.
+            // This checks only the permission, because the name is in use. The ledger covers other failures.
             let mut errors =
                 topics::create(&pair.target, std::slice::from_ref(&empty), true).await?;
             errors.remove(name).map_or(Ok(()), Err)?;
+            ledger::write(pair, vec![ledger::recreating(name, Some(&empty))]).await?;
             delete(pair, std::slice::from_ref(name)).await?;
-            let mut errors = topics::create(&pair.target, &[empty], false).await?;
-            errors.remove(name).map_or(Ok(()), Err)?;
+            create_again(pair, &empty).await?;
             while pair
                 .target
                 .topic(name)
@@ -359,6 +359,13 @@ impl CopyReconciler {
         }
         Ok(())
     }
+}
+
+/// Creates a copy that was deleted to be recreated, unless it exists.
+pub(super) async fn create_again(pair: &Pair, empty: &NewTopic) -> Result<()> {
+    let mut errors = topics::create(&pair.target, std::slice::from_ref(empty), false).await?;
+    errors.remove(&empty.name).map_or(Ok(()), Err)?;
+    ledger::write(pair, vec![ledger::recreating(&empty.name, None)]).await
 }
 
 /// Waits until the topic of positions has what the flow has copied by now, because a comparison reads only that far.
@@ -432,8 +439,8 @@ async fn group_with_own_offsets(pair: &Pair, topic: &str) -> Result<Option<Strin
     let all = groups::read(&pair.target, &Choice::all()).await?;
     let found = all.into_iter().find(|group| {
         group.offsets.iter().any(|(partition, committed)| {
-            let place = (group.name.clone(), partition.clone());
-            *partition.topic == *topic && ledger.committed.get(&place) != Some(&committed.offset)
+            *partition.topic == *topic
+                && !ledger.has_committed(&group.name, partition, committed.offset)
         })
     });
     Ok(found.map(|group| group.name))

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use client::admin::NewTopic;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use types::{Offset, TopicPartition};
@@ -10,13 +11,15 @@ use types::{Offset, TopicPartition};
 use crate::formats::Entry;
 use crate::journal::{self, Pen};
 use crate::records::Item;
-use crate::{Pair, Result};
+use crate::{Error, Pair, Result};
 
 /// Each kind of record has a name of its own, because 0.2.0 takes every record under [`MOVED`] for that flag.
 const MOVED: &str = "RaudalMigration";
 const SIZE_LIMIT: &str = "RaudalMigrationSizeLimit";
 const COPIED_KEYS: &str = "RaudalMigrationConfigs";
 const COMMITTED: &str = "RaudalMigrationOffset";
+const RECREATING: &str = "RaudalMigrationRecreating";
+const SOURCE: &str = "RaudalMigrationSource";
 
 /// The `max.message.bytes` of a source topic before it was closed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,29 +33,68 @@ pub(super) struct FormerSizeLimit {
 /// The newest record of each key.
 #[derive(Debug, Default)]
 pub(super) struct MigrationLedger {
+    /// The ID of the source cluster. The topic's name has only its beginning, which another cluster may share.
+    source_id: Option<String>,
     /// The topics that have had a cut-over: `true` while it holds, `false` once it was taken back.
     pub(super) moved: BTreeMap<String, bool>,
     pub(super) size_limits: HashMap<String, FormerSizeLimit>,
     /// The topic-level keys that each source topic has had during the migration.
     pub(super) copied_keys: HashMap<String, BTreeSet<String>>,
-    /// The offsets that a cut-over has committed in the target, by group and partition.
-    pub(super) committed: HashMap<(String, TopicPartition), Offset>,
+    /// By group and partition: the offset that a cut-over has set out to commit in the target, and the one of an earlier
+    /// cut-over that it replaces. After a kill the target may have either.
+    pub(super) committed: BTreeMap<(String, TopicPartition), [Option<Offset>; 2]>,
+    /// The copies that a cut-over has set out to delete and create again.
+    pub(super) recreating: BTreeMap<String, NewTopic>,
 }
 
 impl MigrationLedger {
+    /// Fails if the records are those of another source cluster, whose copies this migration would take for its own.
     pub(super) async fn read(pair: &Pair) -> Result<Self> {
         let mut ledger = Self::default();
         let see = |item: Item| {
             ledger.replay(&item);
         };
-        journal::read(&pair.target, &pair.rules.own_topics.positions, see).await?;
+        let topic = &pair.rules.own_topics.positions;
+        journal::read(&pair.target, topic, see).await?;
+        match (&ledger.source_id, source_id(pair)) {
+            (Some(stored), Some(current)) if *stored != current => Err(Error::State(format!(
+                "{topic} has the state of a migration from cluster {stored}, and the source is cluster {current}; \
+                 finish that migration, then delete {topic} and {}",
+                pair.offset_syncs().1
+            ))),
+            _ => Ok(ledger),
+        }
+    }
+
+    /// Reads the ledger, and records the source cluster in it.
+    pub(super) async fn claim(pair: &Pair) -> Result<Self> {
+        let ledger = Self::read(pair).await?;
+        if let (None, Some(id)) = (&ledger.source_id, source_id(pair)) {
+            let record = entry(SOURCE, &json!({}), &json!({"clusterId": id}));
+            write(pair, vec![record]).await?;
+        }
         Ok(ledger)
+    }
+
+    /// Whether a cut-over has committed this offset, and not the group itself.
+    pub(super) fn has_committed(
+        &self,
+        group: &str,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> bool {
+        let recorded = self.committed.get(&(group.to_owned(), partition.clone()));
+        recorded.is_some_and(|offsets| offsets.contains(&Some(offset)))
     }
 
     /// Returns `None` for a record of another kind, such as a position.
     fn replay(&mut self, item: &Item) -> Option<()> {
         let key: Value = serde_json::from_slice(item.record.key.as_deref()?).ok()?;
         let value: Value = serde_json::from_slice(item.record.value.as_deref()?).ok()?;
+        if key[0] == SOURCE {
+            self.source_id = Some(value["clusterId"].as_str()?.to_owned());
+            return Some(());
+        }
         let topic = key[1]["topic"].as_str()?.to_owned();
         match key[0].as_str()? {
             MOVED => {
@@ -70,12 +112,30 @@ impl MigrationLedger {
                 let index = i32::deserialize(&key[1]["partition"]).ok()?;
                 let group = key[1]["group"].as_str()?.to_owned();
                 let place = (group, TopicPartition::new(topic, index));
-                self.committed.insert(place, value["offset"].as_i64()?);
+                let offsets = ["offset", "previous"].map(|name| value[name].as_i64());
+                self.committed.insert(place, offsets);
+            }
+            RECREATING if value.is_null() => drop(self.recreating.remove(&topic)),
+            RECREATING => {
+                let (partition_count, replication_factor, configs) =
+                    Deserialize::deserialize(&value).ok()?;
+                let new = NewTopic {
+                    name: topic.clone(),
+                    partition_count,
+                    replication_factor,
+                    assignment: Vec::new(),
+                    configs,
+                };
+                self.recreating.insert(topic, new);
             }
             _ => return None,
         }
         Some(())
     }
+}
+
+fn source_id(pair: &Pair) -> Option<String> {
+    pair.source.client().cluster().cluster_id.clone()
 }
 
 /// Returns when the records are committed.
@@ -107,13 +167,106 @@ pub(super) fn copied_keys(topic: &str, keys: &BTreeSet<String>) -> Entry {
     )
 }
 
-pub(super) fn committed(group: &str, partition: &TopicPartition, offset: Offset) -> Entry {
+pub(super) fn committed(
+    group: &str,
+    partition: &TopicPartition,
+    [offset, previous]: [Option<Offset>; 2],
+) -> Entry {
     let (topic, index) = (&*partition.topic, partition.partition);
     let subject = json!({"group": group, "partition": index, "topic": topic});
-    entry(COMMITTED, &subject, &json!({"offset": offset}))
+    entry(
+        COMMITTED,
+        &subject,
+        &json!({"offset": offset, "previous": previous}),
+    )
+}
+
+/// `None` records that the copy exists again.
+pub(super) fn recreating(topic: &str, new: Option<&NewTopic>) -> Entry {
+    let shape = new.map(|new| (new.partition_count, new.replication_factor, &new.configs));
+    entry(RECREATING, &json!({"topic": topic}), &json!(shape))
 }
 
 fn entry(kind: &str, subject: &Value, value: &Value) -> Entry {
     let key = json!([kind, subject]);
     (key.to_string().into(), value.to_string().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::journal::Past;
+    use crate::migrate::copies;
+    use crate::settings::Choice;
+    use crate::simulation::side_of_new_cluster;
+
+    /// A migration that has created the topic of its ledger.
+    async fn migration() -> Pair {
+        let rules = crate::migrate::rules("kafka-kafkaclu", Choice::all(), Choice::all());
+        let pair = Pair {
+            rules: Arc::new(rules),
+            source: side_of_new_cluster("kafka-cluster-1").await,
+            target: side_of_new_cluster("raudal").await,
+        };
+        let topic = &pair.rules.own_topics.positions;
+        journal::ensure(&pair.target, topic, None, Past::Short)
+            .await
+            .unwrap();
+        pair
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_run_that_was_killed_between_deleting_and_creating_a_copy_is_completed() {
+        let pair = migration().await;
+        let new = NewTopic {
+            name: "t".to_owned(),
+            configs: [("cleanup.policy".to_owned(), "compact".to_owned())].into(),
+            ..NewTopic::default()
+        };
+        write(&pair, vec![recreating("t", Some(&new))])
+            .await
+            .unwrap();
+
+        let ledger = MigrationLedger::read(&pair).await.unwrap();
+        assert_eq!(ledger.recreating["t"].configs, new.configs);
+        copies::create_again(&pair, &ledger.recreating["t"])
+            .await
+            .unwrap();
+        assert!(pair.target.topic("t").await.unwrap().is_some());
+        assert!(
+            MigrationLedger::read(&pair)
+                .await
+                .unwrap()
+                .recreating
+                .is_empty()
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_offset_belongs_to_the_cut_over_before_and_after_its_commit() {
+        let (pair, partition) = (migration().await, TopicPartition::new("t", 0));
+        let intent = committed("g", &partition, [Some(40), Some(100)]);
+        write(&pair, vec![intent]).await.unwrap();
+
+        let ledger = MigrationLedger::read(&pair).await.unwrap();
+        let is_ours = [40, 100, 101].map(|offset| ledger.has_committed("g", &partition, offset));
+        assert_eq!(is_ours, [true, true, false]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_state_of_another_source_cluster_is_rejected() {
+        let first = migration().await;
+        let second = Pair {
+            source: side_of_new_cluster("kafka-cluster-2").await,
+            ..first.clone()
+        };
+        MigrationLedger::claim(&first).await.unwrap();
+
+        MigrationLedger::read(&first).await.unwrap();
+        let error = MigrationLedger::claim(&second).await.unwrap_err();
+        let expected = "from cluster kafka-cluster-1, and the source is cluster kafka-cluster-2";
+        assert!(error.to_string().contains(expected), "{error}");
+    }
 }

@@ -141,13 +141,15 @@ impl Migration {
         let running = async {
             seat.take(&board).await?;
             // The process that this one has waited for may have finished the move.
-            let (moved, lost) = self
-                .moved(&MigrationLedger::read(&self.pair).await?)
-                .await?;
+            let ledger = MigrationLedger::claim(&self.pair).await?;
+            let (moved, lost) = self.moved(&ledger).await?;
             if let Some(topic) = moved.first() {
                 return Err(Error::State(format!("{topic} has moved already")));
             }
             self.record_moved(&lost, false).await?;
+            for empty in ledger.recreating.values() {
+                copies::create_again(&self.pair, empty).await?;
+            }
             let moving = async {
                 settings::record(&self.pair).await?;
                 if let Some(cut_over) = cut_over {

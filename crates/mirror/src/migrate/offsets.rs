@@ -1,11 +1,15 @@
 //! Commits the translated offsets of the groups in the target.
 
+use std::collections::BTreeMap;
+
+use types::TopicPartition;
+
 use super::ledger::{self, MigrationLedger};
 use super::snapshot::SourceSnapshot;
 use crate::board::Board;
-use crate::formats::Checkpoint;
+use crate::formats::{Checkpoint, Entry};
 use crate::groups::{self, Existing, Group, Translator};
-use crate::{Error, Pair, Result};
+use crate::{Error, Pair, Result, Side};
 
 /// Returns a warning for each group that keeps a later offset. That is the case if the group has committed the offset in the
 /// target itself; one that an earlier cut-over has committed is replaced, because the source may have been reset since.
@@ -16,61 +20,123 @@ pub(super) async fn commit_all(
     groups: &[Group],
 ) -> Result<Vec<String>> {
     let ledger = MigrationLedger::read(pair).await?;
-    let (mut entries, mut warnings) = (Vec::new(), Vec::new());
-    let committing = async {
-        for group in groups {
+    let mut plan = OffsetPlan::default();
+    for group in groups {
+        let checkpoints = translator.checkpoints(pair, board, group).await?;
+        let existing = group
+            .offsets
+            .keys()
+            .filter(|partition| has(snapshot, partition));
+        if checkpoints.len() < existing.count() {
             let name = &group.name;
-            let checkpoints = translator.checkpoints(pair, board, group).await?;
-            let existing = group.offsets.keys().filter(|partition| {
-                let found = snapshot
-                    .ends
-                    .binary_search_by(|(known, _)| known.cmp(partition));
-                found.is_ok()
+            let message =
+                format!("a topic of group {name} has just changed; run the cut-over again");
+            return Err(Error::State(message));
+        }
+        Box::pin(plan.add(&pair.target, &ledger, &group.name, checkpoints)).await?;
+    }
+    // The ledger comes first. After a kill, the next run would otherwise take these offsets for the groups' own.
+    ledger::write(pair, plan.entries).await?;
+    for checkpoints in &plan.commits {
+        groups::commit(&pair.target, checkpoints, Existing::Replaced, false).await?;
+    }
+    delete_withdrawn(pair, &ledger, snapshot, groups).await?;
+    Ok(plan.warnings)
+}
+
+fn has(snapshot: &SourceSnapshot, partition: &TopicPartition) -> bool {
+    let found = snapshot
+        .ends
+        .binary_search_by(|(known, _)| known.cmp(partition));
+    found.is_ok()
+}
+
+/// What a cut-over is about to commit.
+#[derive(Default)]
+struct OffsetPlan {
+    /// The checkpoints of each group.
+    commits: Vec<Vec<Checkpoint>>,
+    entries: Vec<Entry>,
+    warnings: Vec<String>,
+}
+
+impl OffsetPlan {
+    async fn add(
+        &mut self,
+        target: &Side,
+        ledger: &MigrationLedger,
+        group: &str,
+        checkpoints: Vec<Checkpoint>,
+    ) -> Result<()> {
+        let committed = groups::committed(target, group).await?;
+        let had = |checkpoint: &Checkpoint| Some(committed.get(&checkpoint.partition)?.offset);
+        let (of_cut_over, of_group): (Vec<_>, Vec<_>) =
+            checkpoints.into_iter().partition(|checkpoint| {
+                had(checkpoint)
+                    .is_none_or(|offset| ledger.has_committed(group, &checkpoint.partition, offset))
             });
-            if checkpoints.len() < existing.count() {
-                let message =
-                    format!("a topic of group {name} has just changed; run the cut-over again");
-                return Err(Error::State(message));
-            }
-            let committed = groups::committed(&pair.target, name).await?;
-            let had = |checkpoint: &Checkpoint| Some(committed.get(&checkpoint.partition)?.offset);
-            let recorded = |checkpoint: &Checkpoint| {
-                let place = (name.clone(), checkpoint.partition.clone());
-                ledger.committed.get(&place).copied()
-            };
-            let (of_cut_over, of_group): (Vec<_>, Vec<_>) =
-                checkpoints.into_iter().partition(|checkpoint| {
-                    had(checkpoint).is_none() || had(checkpoint) == recorded(checkpoint)
-                });
-            let mut kept = Vec::new();
-            for (some, existing) in [
-                (of_cut_over, Existing::Replaced),
-                (of_group, Existing::KeptIfLater),
-            ] {
-                let offsets = groups::commit(&pair.target, &some, existing, false).await?;
-                for (checkpoint, offset) in some.iter().zip(offsets) {
-                    let (partition, translated) =
-                        (&checkpoint.partition, checkpoint.offsets.downstream);
-                    if existing == Existing::KeptIfLater && had(checkpoint) == Some(offset) {
-                        let is_later = offset > translated;
-                        kept.extend(
-                            is_later.then(|| {
-                                format!("{offset} instead of {translated} in {partition}")
-                            }),
-                        );
-                    } else if recorded(checkpoint) != Some(offset) {
-                        entries.push(ledger::committed(name, partition, offset));
-                    }
+        let (mut changes, mut kept) = (Vec::new(), Vec::new());
+        for (some, existing) in [
+            (of_cut_over, Existing::Replaced),
+            (of_group, Existing::KeptIfLater),
+        ] {
+            let offsets = groups::commit(target, &some, existing, true).await?;
+            for (checkpoint, offset) in some.into_iter().zip(offsets) {
+                let (partition, translated) =
+                    (&checkpoint.partition, checkpoint.offsets.downstream);
+                if had(&checkpoint) != Some(offset) {
+                    let previous = had(&checkpoint).filter(|_| existing == Existing::Replaced);
+                    self.entries.push(ledger::committed(
+                        group,
+                        partition,
+                        [Some(offset), previous],
+                    ));
+                    changes.push(checkpoint);
+                } else if existing == Existing::KeptIfLater && offset > translated {
+                    kept.push(format!("{offset} instead of {translated} in {partition}"));
                 }
             }
-            if !kept.is_empty() {
-                let list = kept.join(", ");
-                warnings.push(format!("group {name} keeps the later offsets that it has committed in the target: {list}"));
-            }
+        }
+        self.commits.push(changes);
+        if !kept.is_empty() {
+            let list = kept.join(", ");
+            self.warnings.push(format!(
+                "group {group} keeps the later offsets that it has committed in the target: {list}"
+            ));
         }
         Ok(())
-    };
-    let outcome = Box::pin(committing).await;
-    ledger::write(pair, entries).await?;
-    outcome.map(|()| warnings)
+    }
+}
+
+/// Deletes the offsets that an earlier cut-over has committed, and that were deleted in the source since. `groups` are
+/// sorted by name.
+async fn delete_withdrawn(
+    pair: &Pair,
+    ledger: &MigrationLedger,
+    snapshot: &SourceSnapshot,
+    groups: &[Group],
+) -> Result<()> {
+    let mut withdrawn: BTreeMap<&str, Vec<TopicPartition>> = BTreeMap::new();
+    for (name, partition) in ledger.committed.keys() {
+        let found = groups.binary_search_by(|group| group.name.cmp(name));
+        let is_in_source = found.is_ok_and(|index| groups[index].offsets.contains_key(partition));
+        if !is_in_source && has(snapshot, partition) && pair.rules.groups.has(name) {
+            withdrawn.entry(name).or_default().push(partition.clone());
+        }
+    }
+    let target = &pair.target;
+    for (name, mut partitions) in withdrawn {
+        let committed = groups::committed(target, name).await?;
+        partitions.retain(|partition| {
+            let had = committed.get(partition);
+            had.is_some_and(|had| ledger.has_committed(name, partition, had.offset))
+        });
+        if !partitions.is_empty() {
+            let deleted = target.admin.delete_offsets(name, &partitions).await;
+            for result in deleted.map_err(target.blame())?.into_values() {
+                result.map_err(target.blame())?;
+            }
+        }
+    }
+    Ok(())
 }

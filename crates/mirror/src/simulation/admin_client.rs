@@ -13,6 +13,7 @@ use client::{Address, IsolationLevel, OffsetSpec, Result};
 use types::TopicPartition;
 
 use super::cluster::{GROUP, NODE_ID, refusal};
+use super::log::SimulatedLog;
 use super::records_client::SimulatedClient;
 
 const CLEANUP_POLICY: &str = "cleanup.policy";
@@ -81,9 +82,13 @@ impl SimulatedAdmin {
         topics: &[String],
         _keys: &[&str],
     ) -> Result<Vec<(String, Result<Vec<ConfigEntry>>)>> {
-        let policy = |is_compacted| ConfigEntry {
+        let policy = |log: &SimulatedLog| ConfigEntry {
             name: CLEANUP_POLICY.to_owned(),
-            value: Some(if is_compacted { "compact" } else { "delete" }.to_owned()),
+            value: Some(match (log.is_compacted, log.is_expiring_too) {
+                (true, true) => "compact,delete".to_owned(),
+                (true, false) => "compact".to_owned(),
+                (false, _) => "delete".to_owned(),
+            }),
             source: ConfigSource::Topic,
             is_read_only: false,
             is_sensitive: false,
@@ -92,7 +97,7 @@ impl SimulatedAdmin {
         };
         let described = self.0.cluster.serve(|state| {
             let describe = |name: &String| {
-                let entries = state.log(name).map(|log| vec![policy(log.is_compacted)]);
+                let entries = state.log(name).map(|log| vec![policy(log)]);
                 (name.clone(), entries.map_err(refusal))
             };
             Ok(topics.iter().map(describe).collect())

@@ -53,6 +53,7 @@ pub(super) struct ClusterContents {
     /// The percentage of requests that are delayed, and half as many fail.
     pub(super) trouble_percent: u32,
     pub(super) request_count: u64,
+    pub(super) fetch_count: u64,
 }
 
 impl SimulatedCluster {
@@ -69,12 +70,23 @@ impl SimulatedCluster {
                 is_down: false,
                 trouble_percent: 0,
                 request_count: 0,
+                fetch_count: 0,
             }),
             changed: Notify::new(),
             requested: Arc::clone(requested),
         });
         CLUSTERS.with_borrow_mut(|all| all.insert(host.to_owned(), Arc::clone(&cluster)));
         cluster
+    }
+
+    /// Makes the host name unknown. Connections that exist stay open.
+    pub(super) fn unregister(host: &str) {
+        CLUSTERS.with_borrow_mut(|all| all.remove(host));
+    }
+
+    /// Lets clients reach this cluster under another host name too, as through a second broker.
+    pub(super) fn add_host(self: &Arc<Self>, host: &str) {
+        CLUSTERS.with_borrow_mut(|all| all.insert(host.to_owned(), Arc::clone(self)));
     }
 
     /// The cluster with this host name.

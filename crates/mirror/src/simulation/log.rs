@@ -41,6 +41,8 @@ struct LogEntry {
 pub(super) struct SimulatedLog {
     pub(super) id: Uuid,
     pub(super) is_compacted: bool,
+    /// Whether a compacted topic has `cleanup.policy=compact,delete`.
+    pub(super) is_expiring_too: bool,
     /// `message.timestamp.type=LogAppendTime`.
     pub(super) stamps_records: bool,
     /// The first offset of the open transaction.

@@ -18,6 +18,7 @@ mod invariants;
 mod log;
 mod process;
 mod records_client;
+mod regressions;
 mod scenario;
 mod tests;
 
@@ -26,8 +27,18 @@ pub(crate) use records_client::{
     SimulatedAppender, SimulatedClient, SimulatedFetch, SimulatedProducer, SimulatedSlice,
 };
 
+use crate::Side;
 use crate::settings::Flow;
+use cluster::SimulatedCluster;
 use scenario::MirrorScenario;
+
+/// Connects to a new cluster without faults, whose ID is `host`.
+pub(crate) async fn side_of_new_cluster(host: &str) -> Side {
+    SimulatedCluster::register(host, 0, &std::sync::Arc::default());
+    let config = client::Config::new(vec![client::Address::new(host, 1)]);
+    let connected = SimulatedClient::connect(config).await;
+    Side::new(host, connected.expect("the cluster is up"))
+}
 
 /// Runs seeds. It keeps the parsed settings, whose patterns take longer to compile than a run takes.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::consumer::SliceRequest;
-use client::metadata::{Cluster, Partition, Topic};
+use client::metadata::{Broker, Cluster, Partition, Topic};
 use client::producer::{Record, SealedBatch};
 use client::{Config, ConsumerConfig, IsolationLevel, ProducerConfig, Result, Security};
 use futures_util::future::{BoxFuture, join_all};
@@ -17,7 +17,7 @@ use rand::RngExt as _;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use super::cluster::{SimulatedCluster, refusal};
+use super::cluster::{NODE_ID, SimulatedCluster, refusal};
 use super::log::{BatchVisibility, SimulatedLog, batch_of};
 
 /// Stands in for `client::Client`.
@@ -83,7 +83,7 @@ impl SimulatedClient {
         Self::connect(config).await
     }
 
-    async fn connect(config: Config) -> Result<Self> {
+    pub(super) async fn connect(config: Config) -> Result<Self> {
         let mut addresses = config.bootstrap.iter();
         let cluster = addresses.find_map(|address| SimulatedCluster::at(&address.host));
         let cluster = cluster.expect("the flow names a simulated cluster");
@@ -103,7 +103,13 @@ impl SimulatedClient {
     pub(crate) fn cluster(&self) -> Arc<Cluster> {
         let topics = self.topics.lock();
         let topics = topics.values();
+        let broker = Broker {
+            id: NODE_ID,
+            address: client::Address::new(&*self.cluster.host, 1),
+            rack: None,
+        };
         Arc::new(Cluster {
+            brokers: BTreeMap::from([(NODE_ID, broker)]),
             cluster_id: Some(self.cluster.host.clone()),
             topics: topics
                 .map(|topic| (Arc::clone(&topic.name), Arc::clone(topic)))
@@ -177,7 +183,11 @@ impl SimulatedClient {
             let slice = self.slice(request, config.isolation_level, 1);
             slice.map_or(true, |slice| slice.span.is_some())
         };
-        if !asked.iter().any(has_response) {
+        self.cluster.state.lock().fetch_count += 1;
+        if config.fetch_min_bytes > 1 {
+            // Simulated records are so small that they never add up to a minimum.
+            sleep(config.fetch_wait_max).await;
+        } else if !asked.iter().any(has_response) {
             // The response is the same whether the wait ends by a change or by its timeout.
             drop(timeout(config.fetch_wait_max, self.cluster.changed.notified()).await);
         }

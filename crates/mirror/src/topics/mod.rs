@@ -389,3 +389,43 @@ async fn refresh(
     routes.send_if_modified(|known| std::mem::replace(known, next) != *known);
     outcome
 }
+
+#[cfg(test)]
+mod tests {
+    use client::Address;
+    use client::metadata::Broker;
+
+    use super::*;
+
+    /// A cluster with one broker on this host, and one topic with this ID.
+    fn cluster(id: &str, host: &str, topic_id: u8) -> Cluster {
+        let broker = Broker {
+            id: 1,
+            address: Address::new(host, 9092),
+            rack: None,
+        };
+        let topic = Topic {
+            name: "t".into(),
+            id: Uuid::from_bytes([topic_id; 16]),
+            is_internal: false,
+            partitions: Vec::new(),
+        };
+        Cluster {
+            cluster_id: Some(id.to_owned()),
+            brokers: [(1, broker)].into(),
+            topics: [("t".into(), Arc::new(topic))].into(),
+            ..Cluster::default()
+        }
+    }
+
+    #[test]
+    fn two_sides_are_one_cluster_if_they_share_more_than_its_id() {
+        let source = cluster("example", "a", 1);
+        assert!(are_one(&source, &cluster("example", "a", 2)));
+        assert!(are_one(&source, &cluster("example", "other-listener", 1)));
+        assert!(!are_one(&source, &cluster("example", "b", 2)));
+        assert!(!are_one(&source, &cluster("other", "a", 1)));
+        let without_topic_ids = |host| cluster("example", host, 0);
+        assert!(!are_one(&without_topic_ids("a"), &without_topic_ids("b")));
+    }
+}

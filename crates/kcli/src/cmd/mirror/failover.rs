@@ -49,6 +49,13 @@ pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
         note("warning: so the last checkpoints count, and what was read after them is read again");
     }
     let (mut moved, mut failures) = (Vec::new(), Vec::new());
+    if arguments.all_groups && outcome.source_error.is_some() && !flow.is_enabled {
+        let (from, to) = (&flow.source.alias, &flow.target.alias);
+        failures.push(format!(
+            "groups may be left out: {from} cannot list them all, and {from}->{to} writes no checkpoints; run this again \
+             when {from} is healthy"
+        ));
+    }
     let unknown = arguments
         .group
         .iter()

@@ -1,0 +1,162 @@
+//! Fixed schedules for what the seeded runs leave out or cannot judge.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::SimulatedClient;
+use super::cluster::SimulatedCluster;
+use super::invariants::serials;
+use super::log::{BatchVisibility, Serial, batch_of};
+use super::process::{MirrorProcess, flows};
+use crate::settings::Flow;
+use crate::verify::verify;
+use crate::{Pair, Side};
+
+const TOPIC: &str = "t";
+const COPY: &str = "A.t";
+/// Long enough for a mirror to start, to copy a few records and to store its position.
+const SETTLE: Duration = Duration::from_secs(10);
+
+/// Two clusters without faults, and the flow between them.
+struct QuietClusters {
+    source: Arc<SimulatedCluster>,
+    target: Arc<SimulatedCluster>,
+    flow: Flow,
+}
+
+impl QuietClusters {
+    fn new() -> Self {
+        let requested = Arc::default();
+        let source = SimulatedCluster::register("a", 1, &requested);
+        let target = SimulatedCluster::register("b", 2, &requested);
+        source.state.lock().create_topic(TOPIC, false).unwrap();
+        let [flow, _back] = flows(false);
+        Self {
+            source,
+            target,
+            flow,
+        }
+    }
+
+    /// Appends one batch for each serial, with the serial as the key.
+    fn produce(&self, serials: RangeInclusive<Serial>) {
+        for serial in serials {
+            let batch = batch_of(&[(serial, serial.to_string().into(), vec![b'v'])]);
+            let mut state = self.source.state.lock();
+            let log = state.log(TOPIC).unwrap();
+            log.append(batch, BatchVisibility::Committed, Instant::now())
+                .unwrap();
+        }
+        self.source.changed.notify_waiters();
+    }
+
+    async fn start_mirror(&self) -> MirrorProcess {
+        let mirror = MirrorProcess::start(&self.flow, Arc::new(|_note| ()));
+        sleep(SETTLE).await;
+        mirror
+    }
+
+    fn copied(&self) -> Vec<Serial> {
+        let mut state = self.target.state.lock();
+        let copies = serials(state.log(COPY).unwrap());
+        copies.map(|(_offset, serial)| serial).collect()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn records_that_the_target_has_lost_are_copied_again_after_a_restart() {
+    let clusters = QuietClusters::new();
+    clusters.produce(1..=20);
+    clusters.start_mirror().await.stop().await;
+    clusters.target.state.lock().log(COPY).unwrap().elect(12);
+    assert!(clusters.copied().len() <= 12);
+
+    clusters.start_mirror().await.stop().await;
+    assert_eq!(clusters.copied(), Vec::from_iter(1..=20));
+}
+
+#[tokio::test(start_paused = true)]
+async fn retention_during_a_comparison_is_not_reported_as_a_difference() {
+    let clusters = QuietClusters::new();
+    clusters.produce(1..=200);
+    clusters.start_mirror().await.stop().await;
+    let pair = Pair::connect(&clusters.flow).await.unwrap();
+    // Each round deletes a few records of one log, one request later than the round before.
+    for round in 1..=60 {
+        let retention = async {
+            for _ in 0..round / 2 {
+                let requested = clusters.source.requested.notified();
+                drop(tokio::time::timeout(SETTLE, requested).await);
+            }
+            let (cluster, topic) = if round % 2 == 0 {
+                (&clusters.source, TOPIC)
+            } else {
+                (&clusters.target, COPY)
+            };
+            cluster.state.lock().log(topic).unwrap().trim(round * 3);
+        };
+        let comparison = Box::pin(verify(&pair, |_| true, |_, _| ()));
+        let (verified, ()) = tokio::join!(comparison, retention);
+        let findings = verified.unwrap().remove(0).findings.unwrap();
+        let differences = (findings.missing, findings.extra_count);
+        assert_eq!(differences, (None, 0), "round {round}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_fetch_waits_for_more_records_while_they_flow() {
+    let clusters = QuietClusters::new();
+    let _mirror = clusters.start_mirror().await;
+    let before = clusters.source.state.lock().fetch_count;
+    for serial in 1..=100 {
+        clusters.produce(serial..=serial);
+        sleep(Duration::from_millis(5)).await;
+    }
+    // A response takes at least 1 ms, and 4 ms on average. With the wait of 10 ms, no more than 46 fit into 500 ms.
+    let fetch_count = clusters.source.state.lock().fetch_count - before;
+    assert!(fetch_count <= 46, "{fetch_count} fetches");
+    sleep(SETTLE).await;
+    assert_eq!(clusters.copied(), Vec::from_iter(1..=100));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_connection_does_not_need_the_bootstrap_broker() {
+    QuietClusters::new().source.add_host("bootstrap");
+    let config = client::Config::new(vec![client::Address::new("bootstrap", 1)]);
+    let side = Side::new("A", SimulatedClient::connect(config).await.unwrap());
+    SimulatedCluster::unregister("bootstrap");
+
+    let again = side.again().await.unwrap();
+    assert!(again.topic(TOPIC).await.unwrap().is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn retention_does_not_excuse_a_key_that_a_tombstone_has_deleted() {
+    let clusters = QuietClusters::new();
+    clusters.produce(1..=4);
+    clusters.start_mirror().await.stop().await;
+    let pair = Pair::connect(&clusters.flow).await.unwrap();
+    let extra_count = async || {
+        let verified = Box::pin(verify(&pair, |_| true, |_, _| ())).await;
+        verified.unwrap().remove(0).findings.unwrap().extra_count
+    };
+    {
+        let mut state = clusters.source.state.lock();
+        let log = state.log(TOPIC).unwrap();
+        (log.is_compacted, log.is_expiring_too) = (true, true);
+        log.trim(2);
+    }
+    assert_eq!(extra_count().await, 0);
+
+    let batch = batch_of(&[(5, b"deleted".to_vec(), vec![b'v'])]);
+    let appended = (clusters.target.state.lock().log(COPY).unwrap()).append(
+        batch,
+        BatchVisibility::Committed,
+        Instant::now(),
+    );
+    appended.unwrap();
+    assert_eq!(extra_count().await, 1);
+}
