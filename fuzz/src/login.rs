@@ -63,7 +63,7 @@ pub fn run(data: &[u8]) {
     }
     let mechanism = Mechanism::ALL[usize::from(choice >> 1) % Mechanism::ALL.len()];
     let messages: Vec<&[u8]> = match mechanism {
-        Mechanism::Plain | Mechanism::OAuthBearer => vec![rest],
+        Mechanism::Plain | Mechanism::OAuthBearer | Mechanism::External => vec![rest],
         Mechanism::Scram(_) => rest.split(|byte| *byte == 0).take(3).collect(),
     };
     match choice & 1 {

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! The first rule whose pattern matches the whole name counts. `L` and `U` make the result lower or upper case. `DEFAULT`
-//! leaves the name as it is, and so does the end of the list.
+//! leaves the name as it is. A name that no rule matches has no principal, and its client is rejected.
 
 use regex::Regex;
 
@@ -64,13 +64,10 @@ impl Mapping {
         Ok(Self(rules))
     }
 
-    /// The user's name.
+    /// The user's name; `None` if no rule matches.
     #[must_use]
-    pub fn apply(&self, name: &str) -> String {
-        let mut rules = self.0.iter();
-        rules
-            .find_map(|rule| rule.apply(name))
-            .unwrap_or_else(|| name.to_owned())
+    pub fn apply(&self, name: &str) -> Option<String> {
+        self.0.iter().find_map(|rule| rule.apply(name))
     }
 }
 
@@ -158,7 +155,8 @@ mod tests {
     use super::*;
 
     fn map(rules: &str, name: &str) -> String {
-        Mapping::parse(rules).expect(rules).apply(name)
+        let mapped = Mapping::parse(rules).expect(rules).apply(name);
+        mapped.unwrap_or_else(|| "rejected".to_owned())
     }
 
     #[test]
@@ -169,8 +167,7 @@ mod tests {
         assert_eq!(map(rules, "CN=Ana,OU=School,O=x"), "ana@school");
         assert_eq!(map(rules, "O=x,CN=bob"), "BOBX");
         assert_eq!(map(rules, "O=x"), "O=x");
-        assert_eq!(map("RULE:^CN=a$/b/", "CN=ab"), "CN=ab");
-        assert_eq!(map("", "CN=ab"), "CN=ab");
+        assert_eq!(map("RULE:^CN=a$/b/", "CN=ab"), "rejected");
         assert_eq!(map(r"RULE:^CN=a\/b$/\$1\/c/", "CN=a/b"), "$1/c");
     }
 

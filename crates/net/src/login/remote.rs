@@ -84,6 +84,9 @@ impl Remote {
                     .await?;
                 match answer.status {
                     StatusCode::OK => Ok(answer.body),
+                    other if other.is_redirection() => Err(format!(
+                        "the server answers {other}, and redirects are not followed: configure the final address"
+                    )),
                     other => Err(format!("the server answers {other}")),
                 }
             }

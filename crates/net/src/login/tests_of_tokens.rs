@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use parking_lot::Mutex;
-use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use security::sasl::Refused;
 use security::sasl::bearer::{Expected, Location};
 use serde_json::json;

@@ -1,5 +1,6 @@
 //! Accepts connections, counts them, and owns their tasks until they end.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -9,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use rustix::net::sockopt::{set_socket_keepalive, set_socket_send_buffer_size};
+use security::Principal;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{Id, JoinError};
@@ -84,6 +86,7 @@ impl<S: Service> Server<S> {
             accepts_preface: false,
             may_rest: true,
             gate: None,
+            impersonation: None,
             limits,
         };
         Self {
@@ -126,6 +129,13 @@ impl<S: Service> Server<S> {
             shared.may_rest &= gate.session_max.is_none();
             shared.gate = Some(gate);
         })
+    }
+
+    /// Lets clients whose certificates name these principals act as another user, through SASL EXTERNAL. Has no effect
+    /// on a listener with a gate.
+    #[must_use]
+    pub fn with_impersonation(self, allowed: BTreeSet<Principal>) -> Self {
+        self.configured(|shared| shared.impersonation = Some((allowed, Gate::for_impersonation())))
     }
 
     fn configured(mut self, change: impl FnOnce(&mut Shared)) -> Self {

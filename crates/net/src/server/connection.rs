@@ -7,7 +7,7 @@
 //! dispatch all complete frames ─► complete the replies at the front ─► one vectored write ─► read once
 //! ```
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 use std::future::poll_fn;
 use std::io;
@@ -18,6 +18,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use security::Principal;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -26,7 +27,7 @@ use super::bulk::{BulkQueue, Place};
 use super::charges::{Charge, Charges};
 use super::counters::Counters;
 use super::gate::{self, Entry, Gate, Visitor};
-use super::refused::{Head, log_refused_login, log_refused_node};
+use super::refused::{Head, log_impersonation, log_refused_login, log_refused_node};
 use super::resting::History;
 use super::turn::Turn;
 use super::{
@@ -92,6 +93,17 @@ pub(super) struct Shared {
     pub(super) may_rest: bool,
     /// Where clients have to log in.
     pub(super) gate: Option<Gate>,
+    /// On a listener without SASL: the principals that may act as another user, and their gate.
+    pub(super) impersonation: Option<(BTreeSet<Principal>, Gate)>,
+}
+
+impl Shared {
+    fn gate_of(&self, principal: Option<&Principal>) -> Option<&Gate> {
+        self.gate.as_ref().or_else(|| {
+            let (allowed, gate) = self.impersonation.as_ref()?;
+            allowed.contains(principal?).then_some(gate)
+        })
+    }
 }
 
 pub(super) struct Connection<IO, S> {
@@ -169,6 +181,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         } else {
             Stage::Serving
         };
+        let visitor = shared
+            .gate_of(context.principal.as_deref())
+            .map(|_| Box::default());
         Self {
             io,
             context,
@@ -178,7 +193,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             slots: VecDeque::new(),
             held_back_bytes: 0,
             charges: Charges::new(shared.budgets.clone()),
-            visitor: shared.gate.as_ref().map(|_| Box::default()),
+            visitor,
             shared,
             waiting_for_budget: None,
             paused: None,
@@ -371,7 +386,8 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
 
     /// As [`Service::dispatch`], where clients have to log in.
     fn dispatch_at_gate(&mut self, frame: Bytes, head: &Head) -> Reply {
-        let (Some(gate), Some(visitor)) = (&self.shared.gate, &mut self.visitor) else {
+        let gate = self.shared.gate_of(self.context.principal.as_deref());
+        let (Some(gate), Some(visitor)) = (gate, &mut self.visitor) else {
             return self.service.dispatch(&self.context, frame);
         };
         let (is_bare, counters) = (visitor.is_bare(), &self.shared.counters);
@@ -392,6 +408,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                     if self.shared.accepts_preface {
                         self.stage = Stage::First;
                     }
+                } else if gate.is_for_impersonation() {
+                    log_impersonation(&self.context, &user.principal);
+                    self.context.principal = Some(Arc::new(user.principal));
                 }
                 Reply::Now(answer.into())
             }

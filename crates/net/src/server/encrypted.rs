@@ -52,8 +52,7 @@ pub(super) async fn run<S: Service>(
         let shaken = Box::pin(shake_hands(socket, &context, &tls, deadline, failed, &stop)).await;
         if let Some(stream) = shaken {
             if shared.gate.is_none() {
-                let certificates = stream.get_ref().get_ref().1.peer_certificates();
-                context.principal = tls.principal(certificates).map(Arc::new);
+                context.principal = tls.principal_of(&stream).map(Arc::new);
             }
             let connection = Connection::new(stream, service, context, History::NEW, shared);
             Box::pin(serve(connection, preface, &stop)).await;

@@ -18,7 +18,8 @@ use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResp
 use protocol::wire::{Reader, Segments};
 use protocol::{ApiKey, Message, Request, Str};
 use security::Principal;
-use security::sasl::{self, Accounts, Login, Mechanism, Refused, Step};
+use security::sasl::scram::Credential;
+use security::sasl::{self, Accounts, Hash, Login, Mechanism, Refused, Step};
 use tokio::time::Instant;
 use types::{Clock as _, ErrorCode, SystemClock};
 
@@ -91,7 +92,34 @@ pub(super) enum Entry {
     Refused(Option<Segments>, String),
 }
 
+/// For a gate whose only mechanism needs no accounts.
+struct NoAccounts;
+
+impl Accounts for NoAccounts {
+    fn has_password(&self, _user: &str, _password: &str) -> bool {
+        false
+    }
+
+    fn credential(&self, hash: Hash, user: &str) -> Credential {
+        Credential::made_up(hash, user, &rand::random::<[u8; 32]>())
+    }
+}
+
 impl Gate {
+    /// Lets a client that a certificate has authenticated act as another user. It does not have to.
+    pub(super) fn for_impersonation() -> Self {
+        Self {
+            mechanisms: vec![Mechanism::External],
+            accounts: Arc::new(NoAccounts),
+            failure_delay: Duration::ZERO,
+            session_max: None,
+        }
+    }
+
+    pub(super) fn is_for_impersonation(&self) -> bool {
+        self.mechanisms == [Mechanism::External]
+    }
+
     /// Takes a frame of a client that is this principal, or `None` as long as it is outside.
     pub(super) fn on_frame(
         &self,
@@ -106,10 +134,21 @@ impl Gate {
             .first_chunk()
             .and_then(|key| ApiKey::from_wire(i16::from_be_bytes(*key)));
         match key {
-            Some(ApiKey::SaslHandshake) => match read::<SaslHandshakeRequest>(frame) {
+            Some(ApiKey::SaslHandshake) => match read::<SaslHandshakeRequest>(frame.clone()) {
+                // The service responds as on any listener without SASL.
+                Ok((_, request))
+                    if self.is_for_impersonation() && self.offered(&request).is_none() =>
+                {
+                    Entry::Pass(frame)
+                }
                 Ok((header, request)) => self.on_handshake(visitor, &header, &request),
                 Err(reason) => Entry::Refused(None, reason),
             },
+            Some(ApiKey::SaslAuthenticate)
+                if self.is_for_impersonation() && !visitor.is_logging_in() =>
+            {
+                Entry::Pass(frame)
+            }
             Some(ApiKey::SaslAuthenticate) => match read::<SaslAuthenticateRequest>(frame) {
                 Ok((header, request)) => {
                     self.on_message(visitor, principal, &request.auth_bytes, Some(&header))
@@ -135,6 +174,11 @@ impl Gate {
         )
     }
 
+    fn offered(&self, request: &SaslHandshakeRequest) -> Option<Mechanism> {
+        let mut offered = self.mechanisms.iter().copied();
+        offered.find(|mechanism| mechanism.name() == &*request.mechanism)
+    }
+
     fn names(&self) -> String {
         let names: Vec<&str> = self.mechanisms.iter().map(|it| it.name()).collect();
         names.join(", ")
@@ -156,8 +200,7 @@ impl Gate {
             error_code: ErrorCode::None.to_wire(),
             mechanisms: offered.collect(),
         };
-        let mechanism = Mechanism::named(&request.mechanism);
-        let Some(mechanism) = mechanism.filter(|it| self.mechanisms.contains(it)) else {
+        let Some(mechanism) = self.offered(request) else {
             response.error_code = ErrorCode::UnsupportedSaslMechanism.to_wire();
             let asked: String = request.mechanism.chars().take(40).collect();
             let names = self.names();
@@ -226,7 +269,9 @@ impl Gate {
                 visitor: user,
                 answer,
             }) => {
-                if principal.is_some_and(|known| *known != user.principal) {
+                if !self.is_for_impersonation()
+                    && principal.is_some_and(|known| *known != user.principal)
+                {
                     return refused(
                         "a client that logs in again has to stay the same user".to_owned(),
                     );

@@ -175,6 +175,16 @@ fn protocol(length: u32) -> Option<&'static str> {
     }
 }
 
+/// The audit log has this line, because all later lines of the connection name only `user`.
+pub(super) fn log_impersonation(context: &ConnectionContext, user: &security::Principal) {
+    let principal = context
+        .principal
+        .as_deref()
+        .map(security::Principal::as_str)
+        .unwrap_or_default();
+    tracing::info!(target: "audit", ?principal, host = %context.peer.ip(), user = ?user.as_str(), "acts as another user");
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,20 +3,19 @@
 use std::io;
 use std::sync::Arc;
 
+use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
-use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{InconsistentKeys, ServerConfig};
+use rustls::server::NoServerSessionStorage;
 use security::Principal;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::{FallibleAccept, TlsStream};
 
-use super::provider::provider;
 use super::renewed::{Contents, Renewed};
 use super::settings::{ClientAuth, Invalid, Settings};
 use super::stream::Stream;
 use super::subject::subject;
+use super::verifier::ClientVerifier;
 
 /// Accepts TLS connections for a listener.
 #[derive(Debug)]
@@ -43,6 +42,20 @@ impl Acceptor {
         self.config.refresh()
     }
 
+    /// Uses other stores for new connections. Blocks.
+    ///
+    /// # Errors
+    /// They cannot be used, so the former ones stay.
+    pub fn reconfigure(&self, settings: Settings) -> Result<(), Invalid> {
+        self.config.reconfigure(settings)
+    }
+
+    /// The principal in the certificate of a client whose handshake is complete.
+    #[must_use]
+    pub fn principal_of(&self, stream: &Stream<TlsStream<TcpStream>>) -> Option<Principal> {
+        self.principal(stream.get_ref().get_ref().1.peer_certificates())
+    }
+
     /// From when to when the certificate is valid, in milliseconds since 1970. Blocks.
     #[must_use]
     pub fn validity_ms(&self) -> Option<(i64, i64)> {
@@ -55,14 +68,14 @@ impl Acceptor {
         self.config.settings().client_auth == ClientAuth::Required
     }
 
-    /// Who showed these certificates; `None` without any.
+    /// Who showed these certificates; `None` without any. The handshake has rejected those that no mapping rule matches.
     pub(crate) fn principal(
         &self,
         certificates: Option<&[CertificateDer<'_>]>,
     ) -> Option<Principal> {
         let name = subject(certificates?.first()?);
         Some(Principal::user(
-            &self.config.settings().mapping.apply(&name),
+            &self.config.settings().mapping.apply(&name)?,
         ))
     }
 
@@ -91,51 +104,39 @@ fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ServerConfi
         let reason = "is not set, and a listener with TLS needs a certificate";
         return Err(Invalid::new("ssl.keystore.location", reason));
     };
-    let identity = keystore.identity(bytes)?;
-    let builder = ServerConfig::builder_with_provider(provider())
+    let key = keystore.certified_key(bytes, &settings.provider)?;
+    let builder = ServerConfig::builder_with_provider(Arc::clone(&settings.provider))
         .with_protocol_versions(&settings.versions)
         .map_err(|error| Invalid::new("ssl.enabled.protocols", error.to_string()))?;
-    let builder = match verifier(settings, contents)? {
-        Some(verifier) => builder.with_client_cert_verifier(verifier),
-        None => builder.with_no_client_auth(),
-    };
-    let config = builder.with_single_cert(identity.chain, identity.key);
-    let config = config.map(|mut config| {
-        if settings.client_auth != ClientAuth::None {
-            // A session that is resumed skips the check of the certificate, which may have expired since.
-            config.session_storage = Arc::new(NoServerSessionStorage {});
-        }
-        Arc::new(config)
-    });
-    config.map_err(|error| match error {
-        rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-            keystore.invalid("has a key that does not belong to its first certificate")
-        }
-        other => keystore.invalid(format!("cannot be used: {other}")),
-    })
+    if settings.client_auth == ClientAuth::None {
+        return Ok(Arc::new(
+            builder
+                .with_no_client_auth()
+                .with_cert_resolver(Arc::new(key)),
+        ));
+    }
+    let verifier = Arc::new(verifier(settings, contents)?);
+    let mut config = builder
+        .with_client_cert_verifier(verifier)
+        .with_cert_resolver(Arc::new(key));
+    // A session that is resumed skips the check of the certificate, which may have expired since.
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    Ok(Arc::new(config))
 }
 
-/// Checks the certificates of clients; `None` if they show none.
-fn verifier(
-    settings: &Settings,
-    contents: &Contents,
-) -> Result<Option<Arc<dyn ClientCertVerifier>>, Invalid> {
-    if settings.client_auth == ClientAuth::None {
-        return Ok(None);
-    }
+fn verifier(settings: &Settings, contents: &Contents) -> Result<ClientVerifier, Invalid> {
     let (Some(store), Some(bytes)) = (&settings.truststore, &contents.truststore) else {
         let reason =
             "is not set, and ssl.client.auth needs the issuers of the clients' certificates";
         return Err(Invalid::new("ssl.truststore.location", reason));
     };
-    let issuers = Arc::new(store.issuers(bytes)?);
-    let mut builder = WebPkiClientVerifier::builder_with_provider(issuers, provider());
-    if settings.client_auth == ClientAuth::Requested {
-        builder = builder.allow_unauthenticated();
-    }
-    let verifier = builder.build();
-    let verifier = verifier.map_err(|error| store.invalid(format!("cannot be used: {error}")))?;
-    Ok(Some(verifier))
+    let trusted = store.trusted(bytes, &settings.provider)?;
+    Ok(ClientVerifier {
+        subjects: trusted.subjects(),
+        trusted,
+        is_mandatory: settings.client_auth == ClientAuth::Required,
+        mapping: settings.names_clients.then(|| settings.mapping.clone()),
+    })
 }
 
 #[cfg(test)]
@@ -188,10 +189,7 @@ mod tests {
                 &[("ssl.keystore.location", "/no/such")],
                 "/no/such cannot be read",
             ),
-            (
-                &[("ssl.keystore.location", &jks)],
-                "keytool -importkeystore",
-            ),
+            (&[("ssl.keystore.location", &jks)], "old.jks is damaged"),
             (&[pem, ("ssl.keystore.key", &other_key)], "does not belong"),
             (
                 &[

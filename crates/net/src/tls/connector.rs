@@ -3,20 +3,18 @@
 use std::io;
 use std::sync::Arc;
 
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
-};
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::provider::provider;
+use super::chain::TrustedCertificates;
 use super::renewed::{Contents, Renewed};
 use super::settings::{Invalid, Settings};
+use super::signatures::SignatureChecker;
 use super::stream::Stream;
+use super::verifier::ServerVerifier;
 
 /// Opens TLS connections for a client. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -43,6 +41,14 @@ impl Connector {
     /// The new files cannot be used, so new connections go on with the old certificates. Each change is reported once.
     pub fn refresh(&self) -> Result<bool, Invalid> {
         self.config.refresh()
+    }
+
+    /// Uses other stores for new connections. Blocks.
+    ///
+    /// # Errors
+    /// They cannot be used, so the former ones stay.
+    pub fn reconfigure(&self, settings: Settings) -> Result<(), Invalid> {
+        self.config.reconfigure(settings)
     }
 
     /// Makes the handshake with the server at `host`.
@@ -77,90 +83,34 @@ impl Stream<TlsStream<TcpStream>> {
 }
 
 fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ClientConfig>, Invalid> {
-    let issuers = match (&settings.truststore, &contents.truststore) {
-        (Some(store), Some(bytes)) => store.issuers(bytes)?,
-        _ => issuers_of_system()?,
+    let trusted = match (&settings.truststore, &contents.truststore) {
+        (Some(store), Some(bytes)) => store.trusted(bytes, &settings.provider)?,
+        _ => trusted_by_system(settings)?,
     };
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(issuers), provider());
-    let invalid = |error: &dyn ToString| Invalid::new("ssl.truststore", error.to_string());
-    let verifier = verifier.build().map_err(|error| invalid(&error))?;
-    let builder = ClientConfig::builder_with_provider(provider())
+    let verifier = ServerVerifier {
+        trusted,
+        checks_host: settings.checks_host,
+    };
+    let builder = ClientConfig::builder_with_provider(Arc::clone(&settings.provider))
         .with_protocol_versions(&settings.versions)
-        .map_err(|error| Invalid::new("ssl.enabled.protocols", error.to_string()))?;
-    let builder = match settings.checks_host {
-        true => builder.with_webpki_verifier(verifier),
-        false => builder
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(AnyHost(verifier))),
-    };
-    let config = match (&settings.keystore, &contents.keystore) {
-        (Some(store), Some(bytes)) => {
-            let identity = store.identity(bytes)?;
-            builder
-                .with_client_auth_cert(identity.chain, identity.key)
-                .map_err(|error| store.invalid(format!("cannot be used: {error}")))?
-        }
+        .map_err(|error| Invalid::new("ssl.enabled.protocols", error.to_string()))?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier));
+    Ok(Arc::new(match (&settings.keystore, &contents.keystore) {
+        (Some(store), Some(bytes)) => builder
+            .with_client_cert_resolver(Arc::new(store.certified_key(bytes, &settings.provider)?)),
         _ => builder.with_no_client_auth(),
+    }))
+}
+
+fn trusted_by_system(settings: &Settings) -> Result<TrustedCertificates, Invalid> {
+    let signatures = SignatureChecker {
+        algorithms: settings.provider.signature_verification_algorithms,
+        accepts_sha1: false,
     };
-    Ok(Arc::new(config))
-}
-
-fn issuers_of_system() -> Result<RootCertStore, Invalid> {
-    let mut issuers = RootCertStore::empty();
-    issuers.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if issuers.is_empty() {
+    let certificates = rustls_native_certs::load_native_certs().certs;
+    TrustedCertificates::new(&certificates, signatures).ok_or_else(|| {
         let reason = "is not set, and this system trusts no issuer: name a file with the issuer's certificate";
-        return Err(Invalid::new("ssl.truststore.location", reason));
-    }
-    Ok(issuers)
-}
-
-/// Accepts a valid certificate from any host: `ssl.endpoint.identification.algorithm` is empty.
-#[derive(Debug)]
-struct AnyHost(Arc<WebPkiServerVerifier>);
-
-impl ServerCertVerifier for AnyHost {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        let verified =
-            self.0
-                .verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
-        match verified {
-            // The name is looked at last, so everything else is valid.
-            Err(Error::InvalidCertificate(
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )) => Ok(ServerCertVerified::assertion()),
-            verified => verified,
-        }
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.0
-            .verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.0
-            .verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_verify_schemes()
-    }
+        Invalid::new("ssl.truststore.location", reason)
+    })
 }

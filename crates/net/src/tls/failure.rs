@@ -80,6 +80,9 @@ pub fn why_closed(error: &io::Error) -> Option<String> {
              of TLS (ssl.enabled.protocols)"
                 .to_owned()
         }
+        AlertDescription::CertificateUnknown => {
+            "the server does not accept this client's certificate; its log says why".to_owned()
+        }
         other => format!("the server refused the TLS connection ({other:?})"),
     })
 }
@@ -153,17 +156,14 @@ fn of_certificate(invalid: &CertificateError) -> String {
         CertificateError::UnknownIssuer => "its issuer is unknown".to_owned(),
         // As after an issuer was made anew under its old name.
         CertificateError::BadSignature => {
-            "its issuer has the name of one that is trusted, but another key".to_owned()
+            "its issuer has the name of one that is trusted, but another key, or it signs with MD5, DSA or RSA below 2048 bits".to_owned()
         }
-        other if format!("{other:?}").contains("CaUsedAsEndEntity") => {
-            "it is an issuer's own: make one with basicConstraints=CA:FALSE".to_owned()
-        }
+        CertificateError::Other(reason) => reason.0.to_string(),
         CertificateError::NotValidForNameContext {
             expected,
             presented,
         } => {
-            let names: Vec<&str> = presented.iter().map(|name| bare(name)).collect();
-            let names = match &names[..] {
+            let names = match &presented[..] {
                 [] => "no host".to_owned(),
                 names => names.join(", "),
             };
@@ -171,10 +171,4 @@ fn of_certificate(invalid: &CertificateError) -> String {
         }
         other => other.to_string(),
     }
-}
-
-/// The name in `DnsName("localhost")` or `IpAddress(127.0.0.1)`.
-fn bare(name: &str) -> &str {
-    let inner = name.split_once('(').map_or(name, |(_kind, inner)| inner);
-    inner.trim_matches([')', '"'])
 }

@@ -9,20 +9,28 @@
 //! Both ends can read files again that have changed.
 
 mod acceptor;
+mod chain;
+#[cfg(test)]
+mod comparison;
 mod connector;
+mod encrypted_key;
 mod failure;
 mod farewell;
 mod follow;
+mod host_name;
+mod jks;
 mod nodes;
 mod pem;
 mod provider;
 mod renewed;
 mod settings;
+mod signatures;
 mod store;
 mod stream;
 mod subject;
 #[cfg(test)]
 pub(crate) mod testing;
+mod verifier;
 
 pub use acceptor::Acceptor;
 pub use connector::Connector;

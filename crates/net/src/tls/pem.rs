@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
-use pkcs8::EncryptedPrivateKeyInfoRef;
 use rustls::pki_types::pem::{PemObject, SectionKind};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+
+use super::encrypted_key;
 
 const ENCRYPTED: &str = "ENCRYPTED PRIVATE KEY";
 /// The header of keys that OpenSSL has encrypted before PKCS#8.
@@ -48,7 +49,7 @@ impl Pem {
             }
         }
         if pem.certificates.is_empty() && pem.key.is_none() {
-            return Err("has neither a certificate nor a key in PEM or PKCS12".to_owned());
+            return Err("has neither a certificate nor a key in PEM, PKCS12 or JKS".to_owned());
         }
         Ok(pem)
     }
@@ -72,14 +73,7 @@ fn decrypt(der: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<'static>,
     let Some(password) = password else {
         return Err("has an encrypted key: set ssl.key.password".to_owned());
     };
-    let decrypted = EncryptedPrivateKeyInfoRef::try_from(der).and_then(|key| key.decrypt(password));
-    let key = decrypted.map_err(|error| {
-        format!(
-            "has an encrypted key that ssl.key.password does not open ({error}); `openssl pkey -in KEY -out NEW` \
-             decrypts it"
-        )
-    })?;
-    Ok(PrivatePkcs8KeyDer::from(key.as_bytes().to_vec()).into())
+    Ok(PrivatePkcs8KeyDer::from(encrypted_key::decrypt(der, password)?).into())
 }
 
 #[cfg(test)]

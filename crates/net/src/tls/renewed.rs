@@ -1,6 +1,7 @@
 //! What is made of the files of a keystore and a truststore, and made anew when they change.
 
 use std::fmt;
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 
@@ -8,13 +9,13 @@ use super::settings::{Invalid, Settings};
 use super::store::Store;
 use super::subject::validity_ms;
 
-/// The configuration of one end. The locks are held for moments, except while files are read.
+/// The configuration of one end.
 pub(super) struct Renewed<T> {
-    settings: Settings,
     make: Make<T>,
-    /// What was read last, even if it could not be used.
+    /// What was read last, even if it could not be used. Held while files are read, and taken before `current`.
     last_read: Mutex<Result<Contents, Invalid>>,
-    made: Mutex<T>,
+    /// Held for a clone.
+    current: Mutex<(Arc<Settings>, T)>,
 }
 
 type Make<T> = fn(&Settings, &Contents) -> Result<T, Invalid>;
@@ -42,25 +43,34 @@ impl<T: Clone> Renewed<T> {
         let contents = Contents::read(&settings)?;
         let made = make(&settings, &contents)?;
         Ok(Self {
-            settings,
             make,
             last_read: Mutex::new(Ok(contents)),
-            made: Mutex::new(made),
+            current: Mutex::new((Arc::new(settings), made)),
         })
+    }
+
+    /// Replaces the settings, unless their files cannot be used. Blocks.
+    pub(super) fn reconfigure(&self, settings: Settings) -> Result<(), Invalid> {
+        let mut last_read = self.last_read.lock();
+        let next = Self::new(settings, self.make)?;
+        *last_read = next.last_read.into_inner();
+        *self.current.lock() = next.current.into_inner();
+        Ok(())
     }
 
     /// Reads the files again, and returns whether they have changed. If they cannot be used, the former configuration
     /// stays, and each change is reported once. Blocks.
     pub(super) fn refresh(&self) -> Result<bool, Invalid> {
         let mut last_read = self.last_read.lock();
-        let contents = Contents::read(&self.settings);
+        let settings = self.settings();
+        let contents = Contents::read(&settings);
         if contents == *last_read {
             return Ok(false);
         }
         *last_read = contents;
         let contents = last_read.as_ref().map_err(Clone::clone)?;
-        let made = (self.make)(&self.settings, contents)?;
-        *self.made.lock() = made;
+        let made = (self.make)(&settings, contents)?;
+        self.current.lock().1 = made;
         Ok(true)
     }
 
@@ -68,23 +78,23 @@ impl<T: Clone> Renewed<T> {
     pub(super) fn validity_ms(&self) -> Option<(i64, i64)> {
         let last_read = self.last_read.lock();
         let contents = last_read.as_ref().ok()?.keystore.as_ref()?;
-        let identity = self.settings.keystore.as_ref()?.identity(contents).ok()?;
+        let identity = self.settings().keystore.as_ref()?.identity(contents).ok()?;
         validity_ms(identity.chain.first()?)
     }
 
     pub(super) fn now(&self) -> T {
-        self.made.lock().clone()
+        self.current.lock().1.clone()
     }
 
-    pub(super) const fn settings(&self) -> &Settings {
-        &self.settings
+    pub(super) fn settings(&self) -> Arc<Settings> {
+        Arc::clone(&self.current.lock().0)
     }
 }
 
 impl<T> fmt::Debug for Renewed<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Renewed")
-            .field("settings", &self.settings)
+            .field("settings", &self.current.lock().0)
             .finish_non_exhaustive()
     }
 }

@@ -1,11 +1,18 @@
 //! Kafka's `ssl.*` keys. They mean the same for a listener and for a client.
 
+use std::sync::Arc;
+
 use rustls::SupportedProtocolVersion;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::UnixTime;
 use rustls::version::{TLS12, TLS13};
 use security::mapping::Mapping;
 
+use super::chain::PeerRole;
+use super::provider::provider;
 use super::store::Store;
 
+const CIPHER_SUITES: &str = "ssl.cipher.suites";
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const MAPPING: &str = "ssl.principal.mapping.rules";
@@ -39,10 +46,14 @@ pub struct Settings {
     pub(super) truststore: Option<Store>,
     pub(super) client_auth: ClientAuth,
     pub(super) versions: Vec<&'static SupportedProtocolVersion>,
+    /// With the enabled cipher suites.
+    pub(super) provider: Arc<CryptoProvider>,
     /// Whether a client accepts a certificate only for the host that it connects to.
     pub(super) checks_host: bool,
     /// How the name in a client's certificate becomes a principal.
     pub(super) mapping: Mapping,
+    /// Whether a client's certificate names its principal, so that a mapping rule has to match it.
+    pub(super) names_clients: bool,
 }
 
 /// Whether clients show a certificate.
@@ -67,11 +78,49 @@ impl Settings {
             // An empty text, as from an empty variable, must not let in clients that another line keeps out.
             client_auth: client_auth(get(CLIENT_AUTH).map(str::trim))?,
             versions: versions(text(PROTOCOLS))?,
+            provider: Arc::new(
+                provider(text(CIPHER_SUITES))
+                    .map_err(|reason| Invalid::new(CIPHER_SUITES, reason))?,
+            ),
             // Unlike the other keys, this one is often set to an empty text: it switches the check off.
             checks_host: checks_host(get(HOST_CHECK).map(str::trim))?,
             mapping: Mapping::parse(text(MAPPING).unwrap_or("DEFAULT"))
                 .map_err(|error| Invalid::new(MAPPING, error.to_string()))?,
+            names_clients: true,
         })
+    }
+
+    /// Checks that a peer with the truststore of `peer` accepts this end's certificate. Passes if either store is not
+    /// configured, or that truststore cannot be read any more. Blocks.
+    ///
+    /// # Errors
+    /// The keystore cannot be used, or its certificate would be rejected.
+    pub fn check_trusted_by(&self, peer: &Self) -> Result<(), Invalid> {
+        let trusted = peer
+            .truststore
+            .as_ref()
+            .and_then(|store| store.trusted(&store.contents().ok()?, &peer.provider).ok());
+        let (Some(keystore), Some(trusted)) = (&self.keystore, trusted) else {
+            return Ok(());
+        };
+        let chain = keystore.identity(&keystore.contents()?)?.chain;
+        let Some(chain) = chain.split_first() else {
+            return Err(keystore.invalid("has no certificate"));
+        };
+        let client = (peer.client_auth != ClientAuth::None).then_some(PeerRole::Client);
+        for role in [PeerRole::Server].into_iter().chain(client) {
+            trusted.verify(chain, role, UnixTime::now()).map_err(|error| {
+                keystore.invalid(format!("has a certificate that other brokers would reject ({error}): add its issuer to all truststores first"))
+            })?;
+        }
+        Ok(())
+    }
+
+    /// For a listener with SASL, where the login names the client and the mapping rules do not apply.
+    #[must_use]
+    pub const fn with_sasl(mut self, has_sasl: bool) -> Self {
+        self.names_clients = !has_sasl;
+        self
     }
 }
 
@@ -139,6 +188,9 @@ mod tests {
         assert!(!unchecked.checks_host);
         let old = read(&[(PROTOCOLS, "TLSv1.2, TLSv1.1,TLSv1")]).expect("valid");
         assert_eq!(old.versions, [&TLS12]);
+        let suites = "TLS_RSA_WITH_AES_128_CBC_SHA, TLS_AES_128_GCM_SHA256";
+        let narrowed = read(&[(CIPHER_SUITES, suites)]).expect("valid");
+        assert_eq!(narrowed.provider.cipher_suites.len(), 1);
     }
 
     #[test]
@@ -152,7 +204,14 @@ mod tests {
             (&[(PROTOCOLS, "TLSv1.1")], "add TLSv1.2"),
             (&[(PROTOCOLS, "TLSv1.2,SSLv3")], "\"SSLv3\" is unknown"),
             (&[(HOST_CHECK, "http")], "write https"),
-            (&[("ssl.keystore.type", "BCFKS")], "write PEM or PKCS12"),
+            (
+                &[("ssl.keystore.type", "BCFKS")],
+                "write JKS, PKCS12 or PEM",
+            ),
+            (
+                &[(CIPHER_SUITES, "TLS_RSA_WITH_AES_128_CBC_SHA")],
+                "use TLS_AES_256_GCM_SHA384",
+            ),
             (
                 &[("ssl.keystore.key", "k")],
                 "ssl.keystore.certificate.chain",

@@ -1,22 +1,26 @@
-//! Keystores and truststores: PEM or PKCS12, in a file or in the configuration itself.
+//! Keystores and truststores: PEM, PKCS12 or JKS, in a file or in the configuration itself.
 
 use std::fmt;
 use std::fs::File;
 use std::io::Read as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use p12_keystore::{KeyStore, Pkcs12Archive, Pkcs12ImportPolicy};
-use rustls::RootCertStore;
+use pkcs8::der::{Decode as _, Encode as _};
+use pkcs12::pfx::Pfx;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
+use super::chain::TrustedCertificates;
+use super::jks::{self, JksEntry};
 use super::pem::Pem;
 use super::settings::Invalid;
+use super::signatures::SignatureChecker;
+use super::subject::public_key;
 
 /// No more of a file is read. The largest stores, those with all public issuers, have a few hundred kilobytes.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-
-/// The first bytes of JKS and JCEKS files.
-const JAVA_ONLY: [[u8; 4]; 2] = [[0xfe, 0xed, 0xfe, 0xed], [0xce; 4]];
 
 /// Where certificates are, and the passwords for them.
 #[derive(Clone)]
@@ -28,6 +32,8 @@ pub(super) struct Store {
     format: Option<Format>,
     password: Option<String>,
     key_password: Option<String>,
+    /// A PEM file with the key, where librdkafka's `ssl.key.location` keeps it apart from the certificates.
+    key_file: Option<PathBuf>,
 }
 
 #[derive(Clone)]
@@ -44,6 +50,7 @@ enum Place {
 enum Format {
     Pem,
     Pkcs12,
+    Jks,
 }
 
 /// A certificate with those of its issuers, and its private key.
@@ -65,7 +72,20 @@ impl Store {
             (Some(_), None) => return Err(Invalid::new(CHAIN, format!("{KEY} needs it too"))),
             (None, Some(_)) => return Err(Invalid::new(KEY, format!("{CHAIN} needs it too"))),
         };
-        Self::new("ssl.keystore", value, text)
+        match (
+            Self::new("ssl.keystore", value, text)?,
+            text("ssl.key.location"),
+        ) {
+            (Some(store), key_file) => Ok(Some(Self {
+                key_file: key_file.map(PathBuf::from),
+                ..store
+            })),
+            (None, Some(_)) => Err(Invalid::new(
+                "ssl.certificate.location",
+                "ssl.key.location needs it too",
+            )),
+            (None, None) => Ok(None),
+        }
     }
 
     /// The truststore, if one is configured.
@@ -85,11 +105,11 @@ impl Store {
         let own = |end: &str| text(&format!("{name}.{end}"));
         let format = match own("type").map(str::to_uppercase).as_deref() {
             // As in Java, JKS is the default, and allows the other formats.
-            None | Some("JKS") => None,
+            None | Some("JKS" | "JCEKS") => None,
             Some("PEM") => Some(Format::Pem),
             Some("PKCS12") => Some(Format::Pkcs12),
             Some(other) => {
-                let reason = format!("{other} is not supported: write PEM or PKCS12");
+                let reason = format!("{other} is not supported: write JKS, PKCS12 or PEM");
                 return Err(Invalid::new(format!("{name}.type"), reason));
             }
         };
@@ -108,26 +128,41 @@ impl Store {
             format,
             password: own("password").map(str::to_owned),
             key_password: text("ssl.key.password").map(str::to_owned),
+            key_file: None,
         }))
     }
 
     /// The bytes that are in the store now. Blocks.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "storage::disk is for the files that the broker writes itself"
-    )]
     pub(super) fn contents(&self) -> Result<Vec<u8>, Invalid> {
-        let path = match &self.place {
-            Place::File(path) => path,
-            Place::Value { pem, .. } => return Ok(pem.clone().into_bytes()),
+        let mut contents = match &self.place {
+            Place::File(path) => read(path).map_err(|why| self.invalid(why))?,
+            Place::Value { pem, .. } => pem.clone().into_bytes(),
         };
-        let mut bytes = Vec::new();
-        let read =
-            File::open(path).and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes));
-        match read {
-            Ok(_) => Ok(bytes),
-            Err(error) => Err(self.invalid(format!("cannot be read: {error}"))),
+        if let Some(path) = &self.key_file {
+            let invalid =
+                |why| Invalid::new("ssl.key.location", format!("{} {why}", path.display()));
+            contents.push(b'\n');
+            contents.extend(read(path).map_err(invalid)?);
         }
+        Ok(contents)
+    }
+
+    /// What this end presents in a handshake.
+    pub(super) fn certified_key(
+        &self,
+        contents: &[u8],
+        provider: &CryptoProvider,
+    ) -> Result<SingleCertAndKey, Invalid> {
+        let Identity { chain, key } = self.identity(contents)?;
+        let key = provider.key_provider.load_private_key(key).map_err(|_error| {
+            self.invalid("has a key that is not supported: use RSA with at least 2048 bits, ECDSA or Ed25519")
+        })?;
+        // rustls would compare them itself, but it cannot parse X.509 version 1.
+        let certified = chain.first().and_then(public_key);
+        if certified.is_none() || certified != key.public_key() {
+            return Err(self.invalid("has a key that does not belong to its first certificate"));
+        }
+        Ok(CertifiedKey::new(chain, key).into())
     }
 
     /// The certificate and key in these contents.
@@ -158,32 +193,74 @@ impl Store {
                     key: PrivatePkcs8KeyDer::from(chain.key().as_der().to_vec()).into(),
                 })
             }
+            Format::Jks => {
+                let mut entries = self.jks_entries(contents)?.into_iter();
+                let found = entries.find_map(|entry| Some((entry.encrypted_key?, entry.chain)));
+                let (key, chain) = found.ok_or_else(|| self.invalid("has no private key"))?;
+                let password = self.key_password.as_deref().unwrap_or(self.password());
+                let key = jks::decrypt_key(key, password).map_err(|why| self.invalid(why))?;
+                let key = PrivatePkcs8KeyDer::from(key).into();
+                Ok(Identity { chain, key })
+            }
         }
     }
 
-    /// The issuers in these contents.
-    pub(super) fn issuers(&self, contents: &[u8]) -> Result<RootCertStore, Invalid> {
+    /// The trusted certificates in these contents. As in Java, the certificate of a private key is among them.
+    pub(super) fn trusted(
+        &self,
+        contents: &[u8],
+        provider: &CryptoProvider,
+    ) -> Result<TrustedCertificates, Invalid> {
         let certificates = match self.format(contents)? {
             Format::Pem => {
                 let pem = Pem::read(contents, None).map_err(|why| self.invalid(why))?;
                 pem.certificates
             }
             Format::Pkcs12 => {
-                let store = Pkcs12Archive::from_pkcs12(contents, self.password())
-                    .map_err(|error| self.not_opened(&error))?;
+                // As in Java, the integrity is not checked without a password.
+                let unchecked = self
+                    .password
+                    .is_none()
+                    .then(|| without_mac(contents))
+                    .flatten();
+                let store = Pkcs12Archive::from_pkcs12(
+                    unchecked.as_deref().unwrap_or(contents),
+                    self.password(),
+                )
+                .map_err(|error| self.not_opened(&error))?;
                 // keytool marks what is trusted. OpenSSL does not, so a store of its own making is trusted whole,
-                // unless it has a key: then its certificates are those of the key.
-                let is_marked = store.certs.iter().any(|it| it.trusted) || !store.keys.is_empty();
-                let trusted = store.certs.iter().filter(|it| it.trusted || !is_marked);
-                trusted.map(|it| der(&it.cert)).collect()
+                // unless it has a key: then its certificates are the chain of that key.
+                let is_marked = store.certs.iter().any(|bag| bag.trusted) || !store.keys.is_empty();
+                let bags = store.certs.iter();
+                let trusted =
+                    bags.filter(|bag| bag.trusted || bag.local_key_id.is_some() || !is_marked);
+                trusted.map(|bag| der(&bag.cert)).collect()
+            }
+            Format::Jks => {
+                let entries = self.jks_entries(contents)?.into_iter();
+                entries
+                    .filter_map(|entry| entry.chain.into_iter().next())
+                    .collect()
             }
         };
-        let mut issuers = RootCertStore::empty();
-        let (added_count, _unreadable) = issuers.add_parsable_certificates(certificates);
-        if added_count == 0 {
-            return Err(self.invalid("has no certificate of an issuer to trust"));
+        let signatures = SignatureChecker {
+            algorithms: provider.signature_verification_algorithms,
+            accepts_sha1: true,
+        };
+        TrustedCertificates::new(&certificates, signatures)
+            .ok_or_else(|| self.invalid("has no certificate of an issuer to trust"))
+    }
+
+    /// As in Java, the integrity is not checked without a password.
+    fn jks_entries<'c>(&self, contents: &'c [u8]) -> Result<Vec<JksEntry<'c>>, Invalid> {
+        if self
+            .password
+            .as_ref()
+            .is_some_and(|password| !jks::is_intact(contents, password))
+        {
+            return Err(self.invalid(format!("is damaged, or {}.password is wrong", self.name)));
         }
-        Ok(issuers)
+        jks::entries(contents).ok_or_else(|| self.invalid("is damaged, or has a secret key"))
     }
 
     /// An error about the contents.
@@ -198,17 +275,16 @@ impl Store {
     }
 
     fn format(&self, contents: &[u8]) -> Result<Format, Invalid> {
-        if JAVA_ONLY.iter().any(|start| contents.starts_with(start)) {
-            return Err(self.java_only());
-        }
-        let found = if contents.starts_with(&[0x30]) {
+        let found = if jks::is_jks(contents) {
+            Format::Jks
+        } else if contents.starts_with(&[0x30]) {
             Format::Pkcs12
         } else {
             // `Pem::read` says what is missing in any other text.
             Format::Pem
         };
         match self.format {
-            Some(Format::Pem) if found == Format::Pkcs12 => {
+            Some(Format::Pem) if found != Format::Pem => {
                 Err(self.invalid(format!("is not PEM, as {}.type says", self.name)))
             }
             Some(Format::Pkcs12) if found == Format::Pem => {
@@ -216,19 +292,6 @@ impl Store {
             }
             _ => Ok(found),
         }
-    }
-
-    fn java_only(&self) -> Invalid {
-        let Place::File(path) = &self.place else {
-            return self.invalid("is not PEM");
-        };
-        let (old, new) = (path.display(), path.with_extension("p12"));
-        self.invalid(format!(
-            "is a JKS file, which only Java can read: convert it with `keytool -importkeystore -srckeystore {old} \
-             -destkeystore {new} -deststoretype PKCS12`, and set {}.location={new}",
-            self.name,
-            new = new.display()
-        ))
     }
 
     fn password(&self) -> &str {
@@ -241,6 +304,23 @@ impl Store {
             self.name
         ))
     }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "storage::disk is for the files that the broker writes itself"
+)]
+fn read(path: &Path) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes));
+    read.map(|_count| bytes)
+        .map_err(|error| format!("cannot be read: {error}"))
+}
+
+fn without_mac(pkcs12: &[u8]) -> Option<Vec<u8>> {
+    let mut store = Pfx::from_der(pkcs12).ok()?;
+    store.mac_data = None;
+    store.to_der().ok()
 }
 
 fn der(certificate: &p12_keystore::Certificate) -> CertificateDer<'static> {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use rustls::pki_types::CertificateDer;
+use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
 use x509_parser::asn1_rs::ToDer as _;
 use x509_parser::x509::AttributeTypeAndValue;
 
@@ -32,6 +32,13 @@ pub(super) fn subject(certificate: &CertificateDer<'_>) -> String {
     let mut parts: Vec<String> = parts.collect();
     parts.reverse();
     parts.join(",")
+}
+
+pub(super) fn public_key(
+    certificate: &CertificateDer<'_>,
+) -> Option<SubjectPublicKeyInfoDer<'static>> {
+    let (_, certificate) = x509_parser::parse_x509_certificate(certificate).ok()?;
+    Some(certificate.public_key().raw.to_vec().into())
 }
 
 /// From when to when a certificate is valid, in milliseconds since 1970.

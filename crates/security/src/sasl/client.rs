@@ -25,6 +25,7 @@ impl ClientLogin {
     pub fn new(mechanism: Mechanism, user: &str, password: &str, nonce: &str) -> (Self, Vec<u8>) {
         match mechanism {
             Mechanism::Plain => (Self(State::Plain), Claim { user, password }.write()),
+            Mechanism::External => (Self(State::Plain), user.into()),
             Mechanism::Scram(hash) => {
                 let (state, message) = ClientFirst::new(hash, user, password, nonce);
                 (Self(State::First(state)), message)

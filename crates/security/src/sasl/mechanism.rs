@@ -11,6 +11,9 @@ pub enum Mechanism {
     Scram(Hash),
     /// A token of an identity provider. Only safe over TLS.
     OAuthBearer,
+    /// EXTERNAL (RFC 4422): a super user with a client certificate names the user for whom it acts. Only the HTTP ports
+    /// use it, so it cannot be configured and is not in [`Mechanism::ALL`].
+    External,
 }
 
 /// The hash function of a SCRAM mechanism.
@@ -39,6 +42,7 @@ impl Mechanism {
             Self::Scram(Hash::Sha256) => "SCRAM-SHA-256",
             Self::Scram(Hash::Sha512) => "SCRAM-SHA-512",
             Self::OAuthBearer => "OAUTHBEARER",
+            Self::External => "EXTERNAL",
         }
     }
 

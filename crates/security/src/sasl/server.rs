@@ -61,6 +61,7 @@ enum State {
     First(ServerFirst),
     Final(Box<ServerFinal>, Named),
     Bearer,
+    External,
     /// The client has heard that its token is refused, and has to acknowledge it.
     Refused(Refused),
 }
@@ -95,6 +96,7 @@ impl Login {
             Mechanism::Plain => State::Plain,
             Mechanism::Scram(hash) => State::First(ServerFirst { hash, nonce }),
             Mechanism::OAuthBearer => State::Bearer,
+            Mechanism::External => State::External,
         })
     }
 
@@ -148,6 +150,14 @@ impl Login {
                 Ok(Step::Done { visitor, answer })
             }
             State::Bearer => show(message, accounts),
+            // The server has checked the client's certificate before it offered this mechanism.
+            State::External => match str::from_utf8(message) {
+                Ok("") | Err(_) => Err(Refused::Malformed("EXTERNAL needs a user name in UTF-8")),
+                Ok(user) => Ok(Step::Done {
+                    visitor: Visitor::user(user),
+                    answer: Vec::new(),
+                }),
+            },
             State::Refused(reason) => Err(reason),
         }
     }

@@ -92,6 +92,14 @@ impl Expected {
         Err(fault)
     }
 
+    /// The user that a token names. The signature is not checked, so call it only after a broker has accepted the token.
+    #[must_use]
+    pub fn identity_of_accepted(&self, token: &str, now_ms: i64) -> Option<Identity> {
+        let claims = URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
+        self.identity(&serde_json::from_slice(&claims).ok()?, now_ms)
+            .ok()
+    }
+
     fn validation(&self, algorithm: Algorithm) -> Validation {
         let mut validation = Validation::new(algorithm);
         let mut required = HashSet::from(["exp".to_owned()]);

@@ -1,13 +1,13 @@
-//! The signatures that count, for the crate `jsonwebtoken`: checked by ring, which TLS uses as well. What the crate
-//! brings itself is a second cryptographic library, or one that takes minutes to build.
+//! The signatures that count, for the crate `jsonwebtoken`: checked by aws-lc-rs, which TLS uses as well. The crate's
+//! own providers would also accept shared secrets, with which anyone who knows a public key could sign.
 
+use aws_lc_rs::signature::{
+    self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm,
+};
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{ErrorKind, Result, new_error};
 use jsonwebtoken::signature::{Error, Verifier};
 use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind};
-use ring::signature::{
-    self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm,
-};
 
 static PROVIDER: CryptoProvider = CryptoProvider {
     signer_factory: |_algorithm, _key| Err(new_error(ErrorKind::UnsupportedAlgorithm)),

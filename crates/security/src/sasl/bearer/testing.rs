@@ -1,12 +1,12 @@
 //! An identity provider for tests.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::rand::SystemRandom;
-use ring::signature::{
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair,
     RsaPublicKeyComponents,
 };
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 
 /// Takes long to make, so that there is one for all tests.
@@ -25,7 +25,7 @@ impl Provider {
     pub(super) fn curve() -> Self {
         let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
         let key = EcdsaKeyPair::generate_pkcs8(algorithm, &random).expect("a key");
-        let key = EcdsaKeyPair::from_pkcs8(algorithm, key.as_ref(), &random);
+        let key = EcdsaKeyPair::from_pkcs8(algorithm, key.as_ref());
         Self::Curve(key.expect("a key"))
     }
 
@@ -40,7 +40,7 @@ impl Provider {
     pub(super) fn key(&self, id: &str) -> Value {
         match self {
             Self::Rsa(key) => {
-                let public: RsaPublicKeyComponents<Vec<u8>> = key.public().into();
+                let public: RsaPublicKeyComponents<Vec<u8>> = key.public_key().into();
                 // Some providers write a zero in front.
                 let n = [&[0], &public.n[..]].concat();
                 json!({"kty": "RSA", "kid": id, "use": "sig", "n": encode(&n), "e": encode(&public.e)})
@@ -58,7 +58,7 @@ impl Provider {
         let random = SystemRandom::new();
         let signature = match self {
             Self::Rsa(key) => {
-                let mut signature = vec![0; key.public().modulus_len()];
+                let mut signature = vec![0; key.public_modulus_len()];
                 key.sign(&RSA_PKCS1_SHA256, &random, text.as_bytes(), &mut signature)
                     .expect("signed");
                 signature

@@ -56,7 +56,7 @@ impl ServerFinal {
         let last = Final::read(message)?;
         if last.header != self.header || last.nonce != self.nonce {
             return Err(Refused::Malformed(
-                "SCRAM: the final message belongs to another login",
+                "SCRAM: the final message has the nonce of another login; librdkafka before 2.6.1 sends a wrong one, and has to be upgraded",
             ));
         }
         let exchanged = format!("{},{}", self.exchanged, last.without_proof);

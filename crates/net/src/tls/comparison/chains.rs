@@ -1,0 +1,324 @@
+//! Good and bad chains, each judged in a real handshake: by this crate, and by Kafka.
+
+use rcgen::ExtendedKeyUsagePurpose::{Any, ClientAuth, ServerAuth};
+use rcgen::KeyUsagePurpose::{DigitalSignature, KeyEncipherment};
+use rcgen::{
+    BasicConstraints, CustomExtension, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa,
+    KeyUsagePurpose, NameConstraints,
+};
+use tokio::io::AsyncReadExt as _;
+use tokio::net::{TcpListener, TcpStream};
+
+use super::certificates::{CertificateDraft, TestCertificate, ca, leaf};
+use super::{KafkaPeer, Keys, settings_of};
+use crate::tls::{Acceptor, Connector};
+
+const HOST: &str = "kafka.example.com";
+
+/// A peer's chain, a truststore, and the verdicts.
+struct ChainCase {
+    name: &'static str,
+    chain: String,
+    key: String,
+    trusted: String,
+    /// The name under which a client dials the peer.
+    host: &'static str,
+    is_accepted_as_server: bool,
+    is_accepted_as_client: bool,
+}
+
+const BOTH: [bool; 2] = [true, true];
+const SERVER: [bool; 2] = [true, false];
+const CLIENT: [bool; 2] = [false, true];
+const NEITHER: [bool; 2] = [false, false];
+
+fn case(
+    name: &'static str,
+    accepted: [bool; 2],
+    chain: &[&TestCertificate],
+    trusted: &[&TestCertificate],
+) -> ChainCase {
+    let pem = |all: &[&TestCertificate]| all.iter().map(|one| one.pem.replace('\n', " ")).collect();
+    ChainCase {
+        name,
+        chain: pem(chain),
+        key: chain[0].key.replace('\n', " "),
+        trusted: pem(trusted),
+        host: HOST,
+        is_accepted_as_server: accepted[0],
+        is_accepted_as_client: accepted[1],
+    }
+}
+
+fn host() -> CertificateDraft {
+    leaf("node", &[HOST])
+}
+
+/// Certificates that a trusted root has signed itself.
+#[rustfmt::skip] // One case, one line.
+fn direct_cases(root: &TestCertificate) -> Vec<ChainCase> {
+    let direct = |name, accepted, draft: CertificateDraft| case(name, accepted, &[&draft.by(root)], &[root]);
+    let at = |host, case| ChainCase { host, ..case };
+    let extended = |purposes: &[ExtendedKeyUsagePurpose]| host().with(|params| params.extended_key_usages = purposes.to_vec());
+    let usage = |purpose: KeyUsagePurpose| host().with(|params| params.key_usages = vec![purpose]);
+    let unknown = |is_critical| host().with(|params| {
+        let mut extension = CustomExtension::from_oid_content(&[1, 3, 6, 1, 4, 1, 99_999, 1], vec![5, 0]);
+        extension.set_criticality(is_critical);
+        params.custom_extensions.push(extension);
+    });
+    vec![
+        direct("plain", BOTH, host()),
+        direct("RSA", BOTH, host().with_key(&rcgen::PKCS_RSA_SHA256)),
+        direct("P-384", BOTH, host().with_key(&rcgen::PKCS_ECDSA_P384_SHA384)),
+        direct("P-521", BOTH, host().with_key(&rcgen::PKCS_ECDSA_P521_SHA512)),
+        direct("Ed25519", BOTH, host().with_key(&rcgen::PKCS_ED25519)),
+        direct("expired", NEITHER, host().expired()),
+        direct("not valid yet", NEITHER, host().with(|params| params.not_before = rcgen::date_time_ymd(4000, 1, 1))),
+        direct("version 1", BOTH, leaf(HOST, &[]).version_1()),
+        direct("version 1, expired", NEITHER, leaf(HOST, &[]).version_1().expired()),
+        direct("version 1, another host", CLIENT, leaf("other.example.com", &[]).version_1()),
+        direct("a CA as the peer", BOTH, ca(HOST)),
+        direct("serverAuth", SERVER, extended(&[ServerAuth])),
+        direct("clientAuth", CLIENT, extended(&[ClientAuth])),
+        direct("any extended usage", BOTH, extended(&[Any])),
+        direct("digitalSignature", BOTH, usage(DigitalSignature)),
+        direct("keyEncipherment alone", NEITHER, usage(KeyEncipherment)),
+        direct("unknown extension", BOTH, unknown(false)),
+        direct("unknown critical extension", NEITHER, unknown(true)),
+        direct("another host", CLIENT, leaf("node", &["other.example.com"])),
+        direct("host in upper case", BOTH, leaf("node", &["KAFKA.example.com"])),
+        direct("host in CN alone", BOTH, leaf(HOST, &[])),
+        direct("host in CN, another DNS name", CLIENT, leaf(HOST, &["other.example.com"])),
+        direct("host in CN, and an address", BOTH, leaf(HOST, &["10.0.0.1"])),
+        direct("wildcard", BOTH, leaf("node", &["*.example.com"])),
+        direct("wildcard in CN", BOTH, leaf("*.example.com", &[])),
+        direct("wildcard in a label", BOTH, leaf("node", &["kaf*.example.com"])),
+        direct("nsCertType of a server", SERVER, host().with(|params| params.custom_extensions = vec![CustomExtension::from_oid_content(&[2, 16, 840, 1, 113_730, 1, 1], vec![3, 2, 6, 0x40])])),
+        direct("wildcard alone", CLIENT, leaf("*", &[])),
+        at("a.kafka.example.com", direct("wildcard for two labels", CLIENT, leaf("node", &["*.example.com"]))),
+        at("example.com", direct("wildcard for no label", CLIENT, leaf("node", &["*.example.com"]))),
+        at("10.0.0.1", direct("address", BOTH, leaf("node", &["10.0.0.1"]))),
+        at("10.0.0.2", direct("another address", CLIENT, leaf("node", &["10.0.0.1"]))),
+        at("10.0.0.1", direct("address in CN", CLIENT, leaf("10.0.0.1", &[]))),
+    ]
+}
+
+#[rustfmt::skip] // One case, one line.
+fn truststore_cases(root: &TestCertificate) -> Vec<ChainCase> {
+    let pinned = |name, accepted, own: TestCertificate| case(name, accepted, &[&own], &[&own]);
+    let under = |name, accepted, issuer: CertificateDraft| {
+        let issuer = issuer.self_signed();
+        case(name, accepted, &[&host().by(&issuer)], &[&issuer])
+    };
+    let impostor = ca("root").self_signed();
+    vec![
+        pinned("self-signed, pinned", BOTH, host().self_signed()),
+        pinned("self-signed CA, pinned", BOTH, ca(HOST).self_signed()),
+        pinned("self-signed version 1, pinned", BOTH, leaf(HOST, &[]).version_1().self_signed()),
+        pinned("pinned without its issuer", BOTH, host().by(root)),
+        pinned("pinned, expired", BOTH, host().expired().self_signed()),
+        pinned("pinned, another host", CLIENT, leaf("other.example.com", &[]).self_signed()),
+        case("self-signed, not trusted", NEITHER, &[&host().self_signed()], &[root]),
+        case("the pinned name with another key", NEITHER, &[&host().self_signed()], &[&host().self_signed()]),
+        case("a sibling is pinned", NEITHER, &[&host().by(root), root], &[&leaf("sibling", &[]).by(root)]),
+        case("followed by a pinned stranger", NEITHER, &[&host().self_signed(), root], &[root]),
+        case("unknown issuer", NEITHER, &[&host().by(&ca("other").self_signed())], &[root]),
+        case("the root's name with another key", NEITHER, &[&host().by(&impostor), &impostor], &[root]),
+        case("version 1, forged", NEITHER, &[&leaf(HOST, &[]).version_1().by(&impostor)], &[root]),
+        case("two roots of one name", BOTH, &[&host().by(root)], &[&impostor, root]),
+        under("root with the leaf's own name", BOTH, host().with(|params| params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained)).with(|params| params.subject_alt_names.clear())),
+        under("RSA root", BOTH, ca("r").with_key(&rcgen::PKCS_RSA_SHA256)),
+        under("root of version 1", BOTH, ca("r").version_1()),
+        under("expired root", BOTH, ca("r").expired()),
+        under("signed by a pinned leaf", NEITHER, leaf("r", &[])),
+        under("root without basicConstraints", NEITHER, leaf("r", &["r"]).with(|params| params.is_ca = IsCa::NoCa)),
+        under("root without keyCertSign", NEITHER, ca("r").with(|params| params.key_usages = vec![DigitalSignature])),
+    ]
+}
+
+#[rustfmt::skip] // One case, one line.
+fn intermediate_cases(root: &TestCertificate) -> Vec<ChainCase> {
+    let through = |name, accepted, draft: CertificateDraft, issuer: CertificateDraft| {
+        let issuer = issuer.by(root);
+        case(name, accepted, &[&draft.by(&issuer), &issuer], &[root])
+    };
+    let only = |domain: &str| ca("i").with(|params| {
+        let permitted_subtrees = vec![GeneralSubtree::DnsName(domain.to_owned())];
+        params.name_constraints = Some(NameConstraints { permitted_subtrees, excluded_subtrees: Vec::new() });
+    });
+    let upper = ca("upper").by(root);
+    let lower = ca("lower").by(&upper);
+    let last = ca("last").with(|params| params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0))).by(root);
+    let too_deep = ca("too deep").by(&last);
+    vec![
+        through("intermediate", BOTH, host(), ca("i")),
+        through("version 1 below an intermediate", BOTH, leaf(HOST, &[]).version_1(), ca("i")),
+        through("expired intermediate", NEITHER, host(), ca("i").expired()),
+        through("intermediate that is no CA", NEITHER, host(), leaf("i", &[])),
+        through("intermediate of version 1", NEITHER, host(), ca("i").version_1()),
+        through("intermediate without keyCertSign", NEITHER, host(), ca("i").with(|params| params.key_usages = vec![DigitalSignature])),
+        through("within name constraints", BOTH, host(), only("example.com")),
+        through("outside name constraints", NEITHER, host(), only("example.org")),
+        case("with the root", BOTH, &[&host().by(&upper), &upper, root], &[root]),
+        case("missing intermediate", NEITHER, &[&host().by(&lower), &lower], &[root]),
+        case("intermediates out of order", BOTH, &[&host().by(&lower), &upper, &lower], &[root]),
+        case("only the intermediate is trusted", BOTH, &[&host().by(&upper), &upper, root], &[&upper]),
+        case("path length 0", BOTH, &[&host().by(&last), &last], &[root]),
+        case("path length exceeded", NEITHER, &[&host().by(&too_deep), &too_deep, &last], &[root]),
+    ]
+}
+
+/// One handshake: the keys of the peer that presents the chain, and of the end that judges it.
+struct Trial {
+    name: String,
+    presenter: Keys,
+    judge: Keys,
+    /// `None` if the presenter is the client.
+    host: Option<&'static str>,
+    is_accepted: bool,
+}
+
+/// Each case in both roles and with both versions of TLS.
+fn trials() -> Vec<Trial> {
+    let root = ca("root").self_signed();
+    let cases = [direct_cases, truststore_cases, intermediate_cases].map(|cases| cases(&root));
+    let judge = host().self_signed();
+    let own = case("", BOTH, &[&judge], &[&judge]);
+    let keys = |own: &ChainCase, trusted: &str, version: &str| -> Keys {
+        vec![
+            ("ssl.keystore.type", "PEM".to_owned()),
+            ("ssl.keystore.key", own.key.clone()),
+            ("ssl.keystore.certificate.chain", own.chain.clone()),
+            ("ssl.truststore.type", "PEM".to_owned()),
+            ("ssl.truststore.certificates", trusted.to_owned()),
+            ("ssl.enabled.protocols", version.to_owned()),
+        ]
+    };
+    let mut trials = Vec::new();
+    for case in cases.iter().flatten() {
+        for version in ["TLSv1.3", "TLSv1.2"] {
+            let roles = [
+                ("server", Some(case.host), case.is_accepted_as_server),
+                ("client", None, case.is_accepted_as_client),
+            ];
+            trials.extend(roles.map(|(role, host, is_accepted)| Trial {
+                name: format!("{}, as {role}, {version}", case.name),
+                presenter: keys(case, &own.trusted, version),
+                judge: keys(&own, &case.trusted, "TLSv1.2,TLSv1.3"),
+                host,
+                is_accepted,
+            }));
+        }
+    }
+    trials
+}
+
+impl Trial {
+    /// Returns when the judge has closed the connection.
+    async fn present(&self, socket: TcpStream) {
+        socket.set_nodelay(true).unwrap();
+        let (settings, rest) = (settings_of(&self.presenter), &mut Vec::new());
+        if self.host.is_some() {
+            if let Ok(mut stream) = Acceptor::new(settings).unwrap().accept_any(socket).await {
+                drop(stream.read_to_end(rest).await);
+            }
+        } else if let Ok(mut stream) = Connector::new(&settings)
+            .unwrap()
+            .connect(HOST, socket)
+            .await
+        {
+            drop(stream.read_to_end(rest).await);
+        }
+    }
+
+    async fn judge(&self, socket: TcpStream) -> Result<(), String> {
+        socket.set_nodelay(true).unwrap();
+        let mut keys = self.judge.clone();
+        keys.push(("ssl.client.auth", "required".to_owned()));
+        let verdict = match self.host {
+            Some(host) => Connector::new(&settings_of(&keys))
+                .unwrap()
+                .connect(host, socket)
+                .await
+                .map(drop),
+            None => Acceptor::new(settings_of(&keys))
+                .unwrap()
+                .accept_any(socket)
+                .await
+                .map(drop),
+        };
+        verdict.map_err(|error| error.to_string())
+    }
+
+    fn mismatch(&self, verdict: &Result<(), String>) -> Option<String> {
+        (verdict.is_ok() != self.is_accepted).then(|| format!("{}: {verdict:?}", self.name))
+    }
+}
+
+#[tokio::test]
+async fn each_chain_gets_the_verdict_of_the_table() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut mismatches = Vec::new();
+    for trial in trials() {
+        let socket = TcpStream::connect(listener.local_addr().unwrap())
+            .await
+            .unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+        let (verdict, ()) = tokio::join!(
+            Box::pin(trial.judge(socket)),
+            Box::pin(trial.present(accepted))
+        );
+        mismatches.extend(trial.mismatch(&verdict));
+    }
+    assert!(mismatches.is_empty(), "{mismatches:#?}");
+}
+
+#[tokio::test]
+async fn kafka_gives_the_verdicts_of_the_table() {
+    let Some(mut kafka) = KafkaPeer::start() else {
+        return;
+    };
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut mismatches = Vec::new();
+    for trial in trials() {
+        let mut keys = trial.judge.clone();
+        keys.push(("port", listener.local_addr().unwrap().port().to_string()));
+        keys.extend(trial.host.map(|host| ("host", host.to_owned())));
+        kafka.send(&keys);
+        Box::pin(trial.present(listener.accept().await.unwrap().0)).await;
+        mismatches.extend(trial.mismatch(&kafka.verdict()));
+    }
+    assert!(mismatches.is_empty(), "{mismatches:#?}");
+}
+
+#[tokio::test]
+async fn a_client_that_no_mapping_rule_matches_is_rejected_unless_it_logs_in() {
+    let mut trial = trials()
+        .into_iter()
+        .find(|trial| trial.host.is_none())
+        .unwrap();
+    trial.judge.push(("ssl.client.auth", "required".to_owned()));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    for (rule, has_sasl, is_accepted) in [
+        ("node", false, true),
+        ("other", false, false),
+        ("other", true, true),
+    ] {
+        let mut keys = trial.judge.clone();
+        keys.push((
+            "ssl.principal.mapping.rules",
+            format!("RULE:^CN=({rule})$/$1/"),
+        ));
+        let acceptor = Acceptor::new(settings_of(&keys).with_sasl(has_sasl)).unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap())
+            .await
+            .unwrap();
+        let judging = async { acceptor.accept_any(socket).await.is_ok() };
+        let presenting = trial.present(listener.accept().await.unwrap().0);
+        assert_eq!(
+            tokio::join!(Box::pin(judging), Box::pin(presenting)).0,
+            is_accepted,
+            "{rule}"
+        );
+    }
+}
