@@ -5,12 +5,14 @@ use crate::invalid::Invalid;
 use crate::key::Scope;
 use crate::layers::Lookup;
 use crate::listener_keys;
+use crate::security_keys;
 use crate::table;
 use crate::value::Value;
 
 /// Checks changes to the dynamic configs of one broker, or of all brokers (resource name `""`). `file` has the limits
 /// of some values. Keys that are neither in the table nor a listener's are accepted unchecked, as in Kafka, because
-/// they may belong to plugins. Their description says that they have no effect.
+/// they may belong to plugins. Their description says that they have no effect. A security key is never
+/// stored without effect.
 ///
 /// # Errors
 /// A key cannot change at run time, or not for all brokers at once, or the value is invalid.
@@ -21,12 +23,28 @@ pub fn check<'a>(
 ) -> Result<(), Invalid> {
     for (name, text) in overrides {
         let Some(key) = table::key(Scope::Broker, name) else {
+            let owned = || name.to_owned();
             if let Some(key) = listener_keys::known(name) {
                 key.validate(text)?;
+            } else if security_keys::dynamic_listener_of(name).is_some() {
+                // That broker has checked the value, because only it has the files.
+                if for_all_brokers {
+                    return Err(Invalid::PerBroker { name: owned() });
+                }
+            } else if security_keys::is_about_security(name) {
+                let why = Some(security_keys::ONLY_THESE);
+                return Err(Invalid::ReadOnly { name: owned(), why });
             }
             continue;
         };
         key.may_change(for_all_brokers)?;
+        if security_keys::is_about_security(name) {
+            let why = Some(security_keys::ONLY_THESE);
+            return Err(Invalid::ReadOnly {
+                name: name.to_owned(),
+                why,
+            });
+        }
         if let Value::Whole(n) = key.validate(text)?
             && let Some(breach) = group::breach(name, name, n, file)
         {
@@ -47,11 +65,7 @@ mod tests {
         };
         assert_eq!(refusal(true, "log.retention.ms", "5"), Ok(()));
         assert_eq!(refusal(false, "no.such.key", "5"), Ok(()));
-        for idle in [
-            "num.io.threads",
-            "max.conections",
-            "listener.name.external.ssl.keystore.password",
-        ] {
+        for idle in ["num.io.threads", "max.conections"] {
             assert_eq!(refusal(true, idle, "16"), Ok(()), "{idle}");
         }
         let own = "listener.name.external.max.connections";
@@ -69,7 +83,8 @@ mod tests {
                 false,
                 "ssl.keystore.password",
                 "Cannot update these configs dynamically: [ssl.keystore.password]. It is read when the \
-                 node starts. The files that the ssl keys name are read again by themselves when they change.",
+                 node starts. A listener's stores change at run time as listener.name.NAME.ssl.keystore.* and \
+                 ssl.truststore.*, or with their files.",
             ),
             (
                 true,

@@ -196,7 +196,9 @@ fn broker_entry(key: &'static Key, layers: &Layers<'_>) -> Entry {
 /// Describes a listener's own value, or an unknown key. The value of an unknown key is not shown, because it may be a
 /// secret.
 fn unlisted_entry(name: &str, layers: &Layers<'_>) -> Entry {
-    let of_listener = listener_keys::known(name);
+    let store_key =
+        crate::security_keys::dynamic_listener_of(name).and(listener_keys::known_in_file(name));
+    let of_listener = listener_keys::known(name).or(store_key.filter(|key| !key.is_sensitive()));
     let set = layers.broker_texts(name).next();
     Entry {
         name: name.to_owned(),

@@ -1,5 +1,7 @@
 //! Keys of one listener: `listener.name.NAME.KEY`, with the listener's name in lower case.
 
+use std::collections::BTreeSet;
+
 use crate::properties::Properties;
 use crate::value::items;
 
@@ -18,24 +20,45 @@ pub(crate) fn join(listener: &str, key: &str) -> String {
 /// The value of a key for the listener called `listener`: its own, or else the one of all listeners. The listener's name
 /// counts in any case, although Kafka wants lower case: a line that keeps clients out must not be ignored.
 pub(crate) fn text<'p>(properties: &'p Properties, listener: &str, key: &str) -> Option<&'p str> {
+    own_text(properties, listener, key).or_else(|| properties.get(key))
+}
+
+/// The value that is set for this listener alone.
+pub(crate) fn own_text<'p>(
+    properties: &'p Properties,
+    listener: &str,
+    key: &str,
+) -> Option<&'p str> {
     let name = join(listener, key);
-    let exact = properties.get(&name);
     let is_own = |(other, _): &(&str, &str)| other.eq_ignore_ascii_case(&name);
-    let own = exact.or_else(|| properties.iter().find(is_own).map(|(_, value)| value));
-    own.or_else(|| properties.get(key))
+    let exact = properties.get(&name);
+    exact.or_else(|| properties.iter().find(is_own).map(|(_, value)| value))
 }
 
 /// Whether a listener of this node, or of the controllers that it calls, speaks a protocol that is meant. Works on
 /// values that were not checked yet.
 pub(crate) fn any_speaks(properties: &Properties, is_meant: impl Fn(&str) -> bool) -> bool {
+    !speaking(properties, is_meant).is_empty()
+}
+
+/// The names of those listeners, in lower case.
+pub(crate) fn speaking(
+    properties: &Properties,
+    is_meant: impl Fn(&str) -> bool,
+) -> BTreeSet<String> {
     let all = |key| items(properties.get(key).unwrap_or_default());
-    let own = all("listeners").filter_map(|it| Some(it.split_once("://")?.0));
-    let mut names = own.chain(all("controller.listener.names"));
-    names.any(|name| {
+    // Without `listeners`, a container listens where it is advertised.
+    let key = properties
+        .get("listeners")
+        .map_or("advertised.listeners", |_| "listeners");
+    let own = all(key).filter_map(|it| Some(it.split_once("://")?.0));
+    let names = own.chain(all("controller.listener.names"));
+    let meant = names.filter(|name| {
         let mut protocols =
             all("listener.security.protocol.map").filter_map(|it| it.split_once(':'));
         let own = protocols.find(|(listener, _)| listener.eq_ignore_ascii_case(name));
-        let protocol = own.map_or(name, |(_, protocol)| protocol);
+        let protocol = own.map_or(*name, |(_, protocol)| protocol);
         is_meant(&protocol.trim().to_uppercase())
-    })
+    });
+    meant.map(str::to_lowercase).collect()
 }

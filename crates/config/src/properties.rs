@@ -121,6 +121,11 @@ impl Properties {
         self.values.insert(name, value.into());
     }
 
+    /// Removes a key.
+    pub fn remove(&mut self, name: &str) {
+        self.values.remove(name);
+    }
+
     /// Sets a key from an environment variable.
     pub(crate) fn set_from_variable(&mut self, name: String, value: &str, variable: &str) {
         self.set(name.clone(), value);
@@ -204,6 +209,27 @@ fn split(line: &str) -> (&str, &str) {
     let rest = rest.trim_start_matches(is_space);
     let value = rest.strip_prefix(['=', ':']).unwrap_or(rest);
     (key, value.trim_start_matches(is_space))
+}
+
+/// A value with its escapes applied, and its lines joined where they end in a backslash. `None` if an escape is incomplete.
+pub(crate) fn unescape_value(text: &str) -> Option<String> {
+    let mut joined = String::with_capacity(text.len());
+    let mut is_continued = false;
+    for line in text.split_inclusive('\n') {
+        let line = if is_continued {
+            line.trim_start_matches(is_space)
+        } else {
+            line
+        };
+        let content = line.trim_end_matches(['\r', '\n']);
+        is_continued = content != line && ends_in_continuation(content);
+        joined.push_str(if is_continued {
+            &content[..content.len() - 1]
+        } else {
+            line
+        });
+    }
+    unescape(&joined)
 }
 
 fn unescape(text: &str) -> Option<String> {

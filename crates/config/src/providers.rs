@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use regex::Regex;
 
 use crate::docs::why_idle_in_file;
-use crate::invalid::shown;
 use crate::key::{Key, Scope};
 use crate::listener_keys;
 use crate::properties::Properties;
@@ -115,14 +114,49 @@ pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<W
     Ok(unusable.map(warning).collect())
 }
 
+/// As [`resolve`] for a client's file. Without `config.providers` all values stay as they are, as in Kafka's clients.
+///
+/// # Errors
+/// A key for which `is_used` holds has a placeholder that stands for nothing.
+pub fn resolve_for_client(
+    properties: &mut Properties,
+    system: &dyn System,
+    is_used: impl Fn(&str) -> bool,
+) -> Result<(), Problem> {
+    let names = items(properties.get(PROVIDERS).unwrap_or_default());
+    let providers: Vec<Named> = names
+        .map(|name| (name.to_owned(), read_provider(properties, system, name)))
+        .collect();
+    let mut found = Vec::new();
+    for (key, text) in properties
+        .iter()
+        .filter(|(key, _)| !providers.is_empty() && is_used(key))
+    {
+        match fill_in(text, &providers, system) {
+            Ok(value) => found.extend(value.map(|value| (key.to_owned(), value))),
+            Err(Obstacle::Provider(problem)) => return Err(problem),
+            // Text that looks like a placeholder may be part of a secret, so the reason is not shown.
+            Err(Obstacle::Value(_)) => return Err(hidden_problem(key)),
+        }
+    }
+    for (key, value) in found {
+        properties.put_in(&key, value);
+    }
+    Ok(())
+}
+
+fn hidden_problem(key: &str) -> Problem {
+    let reason = "a placeholder in it stands for nothing";
+    let remedy = format!("correct it, or what {PROVIDERS} says");
+    Problem::new(key, Some("[hidden]"), reason, remedy)
+}
+
 fn problem_of(key: &Key, text: &str, (reason, remedy): Complaint) -> Problem {
     if !key.is_sensitive() {
         return Problem::new(key.name(), Some(text), reason, remedy);
     }
     // Text that looks like a placeholder may be part of the secret, so it is not shown.
-    let reason = "a placeholder in it stands for nothing";
-    let remedy = format!("correct it, or what {PROVIDERS} says");
-    Problem::new(key.name(), Some(shown(key, text)), reason, remedy)
+    hidden_problem(key.name())
 }
 
 fn read_provider(

@@ -20,7 +20,7 @@ use crate::properties::Properties;
 use crate::server::Problem;
 use crate::value::items;
 
-const MECHANISMS: &str = "sasl.enabled.mechanisms";
+pub(crate) const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
 const SESSION: &str = "connections.max.reauth.ms";
 const DELAY: &str = "connection.failed.authentication.delay.ms";
@@ -41,6 +41,38 @@ pub(crate) fn is_own(name: &str) -> bool {
 /// Whether a listener has SASL, so that the keys of this module matter. Works on values that were not checked yet.
 pub(crate) fn is_used(properties: &Properties) -> bool {
     of_listener::any_speaks(properties, |protocol| protocol.starts_with("SASL"))
+}
+
+/// A SCRAM user that a new cluster begins with.
+#[derive(Clone, PartialEq, Eq)]
+pub struct InitialScramUser {
+    /// The hash of the mechanism.
+    pub hash: security::sasl::Hash,
+    /// The user's name.
+    pub name: String,
+    /// The user's password.
+    pub password: String,
+}
+
+/// Prints no password.
+impl fmt::Debug for InitialScramUser {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({:?})", self.name, self.hash)
+    }
+}
+
+/// The key with the JAAS line of a mechanism, without the listener's prefix.
+pub(crate) fn jaas_key(mechanism: Mechanism) -> String {
+    format!("{}.{JAAS}", mechanism.name().to_lowercase())
+}
+
+/// The name of Kafka's login module for a mechanism, without its package.
+pub(crate) const fn module_of(mechanism: Mechanism) -> &'static str {
+    match mechanism {
+        Mechanism::Plain | Mechanism::External => "PlainLoginModule",
+        Mechanism::Scram(_) => "ScramLoginModule",
+        Mechanism::OAuthBearer => "OAuthBearerLoginModule",
+    }
 }
 
 /// Some keys can be set for each mechanism: `plain.sasl.jaas.config` is a form of `sasl.jaas.config`.
@@ -146,14 +178,19 @@ fn refused(key: &str, text: &str, name: &str) -> Problem {
     Problem::new(key, Some(text), reason, REMEDY)
 }
 
-fn plain_users(
+/// The users of PLAIN on a listener, with their passwords.
+///
+/// # Errors
+/// The listener's JAAS line is missing or wrong, or has no user.
+pub fn plain_users(
     properties: &Properties,
     listener: &str,
 ) -> Result<BTreeMap<String, String>, Problem> {
     let own = format!("plain.{JAAS}");
     let key = of_listener::join(listener, &own);
     let remedy = format!(
-        "write {key}=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"her password\";"
+        "write {key}=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"her password\"; \
+         or name a JAAS file in KAFKA_OPTS"
     );
     let text = of_listener::text(properties, listener, &own);
     let Some(text) = text.or_else(|| of_listener::text(properties, listener, JAAS)) else {

@@ -5,6 +5,7 @@ use crate::properties::Properties;
 
 /// The keys that act.
 pub const KEYS: &[&str] = &[
+    "ssl.cipher.suites",
     "ssl.client.auth",
     "ssl.enabled.protocols",
     "ssl.endpoint.identification.algorithm",
@@ -22,8 +23,8 @@ pub const KEYS: &[&str] = &[
 ];
 
 /// Why a change of these keys is refused while the node runs.
-pub(crate) const ONLY_IN_FILE: &str = "It is read when the node starts. The files that the ssl keys name are read again \
-                                       by themselves when they change.";
+pub(crate) const ONLY_IN_FILE: &str = "It is read when the node starts. A listener's stores change at run time as \
+                                       listener.name.NAME.ssl.keystore.* and ssl.truststore.*, or with their files.";
 
 /// The keys that name listeners for HTTP or HTTPS.
 pub const HTTP_KEYS: [&str; 3] = [
@@ -35,7 +36,7 @@ pub const HTTP_KEYS: [&str; 3] = [
 /// The value of one of [`KEYS`] for the listener called `listener`: its own, or else the one of all listeners.
 #[must_use]
 pub fn text<'p>(properties: &'p Properties, listener: &str, key: &str) -> Option<&'p str> {
-    of_listener::text(properties, listener, key)
+    of_listener::text(properties, listener, key).filter(|_| KEYS.contains(&key))
 }
 
 /// Whether a listener of this node, or of the controllers that it calls, has TLS, so that [`KEYS`] matter. Works on

@@ -1,12 +1,17 @@
-//! One line of JAAS, as `sasl.jaas.config` has it:
+//! JAAS, in which Kafka's users write names and passwords: one login module in `sasl.jaas.config`, or the sections of the
+//! file that `java.security.auth.login.config` names.
 //!
 //! ```text
-//! org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";
+//! KafkaServer {
+//!   org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b"; // a comment
+//! };
 //! ```
 
+use std::collections::BTreeMap;
 use std::fmt;
+use std::fmt::Write as _;
 
-/// The module's name and its options. The flag between them (`required`) has no effect: there is one module.
+/// A login module's name and its options. The flag between them (`required`) has no effect.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Jaas {
     module: String,
@@ -30,6 +35,48 @@ pub enum JaasError {
     /// Something after the end of the module.
     #[error("has more than one login module")]
     Several,
+    /// `/*` without `*/`.
+    #[error("has a comment that is not closed")]
+    UnclosedComment,
+    /// A word that begins with `#` or a single `/`. The user behind it is probably meant to be removed.
+    #[error(
+        "has a word that begins with # or /: comments begin with // or /*, and values need quotation marks"
+    )]
+    WrongComment,
+    /// A file that is not a list of sections.
+    #[error("is not a list of sections of the form Name {{ module required option=\"value\"; }};")]
+    NoSection,
+    /// Two sections of a file have the same name.
+    #[error("has a second section with the same name")]
+    RepeatedSection,
+}
+
+/// The sections of a JAAS file, each with its login modules.
+#[derive(Clone, Debug)]
+pub struct JaasFile(BTreeMap<String, Vec<Jaas>>);
+
+impl JaasFile {
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// The number of the line at which reading has stopped, and why. No message has a value in it.
+    pub fn parse(text: &str) -> Result<Self, (usize, JaasError)> {
+        let mut words = Words {
+            rest: text,
+            is_file: true,
+        };
+        let sections = words.sections();
+        let read = &text[..text.len() - words.rest.len()];
+        sections
+            .map(Self)
+            .map_err(|error| (read.matches('\n').count() + 1, error))
+    }
+
+    /// The login modules of a section, in their order.
+    #[must_use]
+    pub fn section(&self, name: &str) -> Option<&[Jaas]> {
+        self.0.get(name).map(Vec::as_slice)
+    }
 }
 
 impl Jaas {
@@ -38,31 +85,40 @@ impl Jaas {
     /// # Errors
     /// See [`JaasError`]. No message has a value in it.
     pub fn parse(text: &str) -> Result<Self, JaasError> {
-        let mut words = Words { rest: text };
-        let module = match words.next()? {
-            Some(Word::Text(module)) => module,
-            Some(Word::End) | None => return Err(JaasError::Empty),
+        let mut words = Words {
+            rest: text,
+            is_file: false,
         };
-        let mut options = Vec::new();
-        let mut is_flag_due = true;
-        while let Some(Word::Text(word)) = words.next()? {
-            let is_flag = std::mem::take(&mut is_flag_due) && !words.is_assignment();
-            if is_flag {
-                continue;
-            }
-            if !words.is_assignment() {
-                return Err(JaasError::NoValue);
-            }
-            words.skip_sign();
-            match words.next()? {
-                Some(Word::Text(value)) => options.push((word, value)),
-                Some(Word::End) | None => return Err(JaasError::NoValue),
-            }
-        }
+        let Some(Word::Text(module)) = words.next()? else {
+            return Err(JaasError::Empty);
+        };
+        let jaas = words.module(module)?;
         match words.next()? {
-            None => Ok(Self { module, options }),
+            None => Ok(jaas),
             Some(_) => Err(JaasError::Several),
         }
+    }
+
+    /// A module with these options.
+    #[must_use]
+    pub const fn new(module: String, options: Vec<(String, String)>) -> Self {
+        Self { module, options }
+    }
+
+    /// The value for `sasl.jaas.config`, with all its passwords.
+    #[must_use]
+    pub fn to_line(&self) -> String {
+        let quoted = |text: &str| {
+            text.replace('\\', "\\\\")
+                .replace('"', "\\\"")
+                .replace('\n', "\\n")
+        };
+        let mut line = format!("{} required", self.module);
+        for (name, value) in &self.options {
+            // Writing to a string never fails.
+            let _written = write!(line, " \"{}\"=\"{}\"", quoted(name), quoted(value));
+        }
+        line + ";"
     }
 
     /// The last part of the module's name, for example `PlainLoginModule`.
@@ -71,12 +127,12 @@ impl Jaas {
         self.module.rsplit('.').next().unwrap_or_default()
     }
 
-    /// An option's value.
+    /// An option's value. Of several with one name the last counts, as in Java.
     #[must_use]
     pub fn option(&self, name: &str) -> Option<&str> {
         let mut options = self.options.iter();
         options
-            .find(|(other, _)| other == name)
+            .rfind(|(other, _)| other == name)
             .map(|(_, value)| value.as_str())
     }
 
@@ -102,66 +158,155 @@ impl fmt::Debug for Jaas {
 
 struct Words<'a> {
     rest: &'a str,
+    /// Whether braces and comments end a word. In a single line they may be part of a value without quotation marks.
+    is_file: bool,
 }
 
+#[derive(PartialEq, Eq)]
 enum Word {
     Text(String),
-    /// A semicolon.
-    End,
+    /// One of `;`, `=`, `{` and `}`.
+    Punctuation(char),
 }
 
 impl Words<'_> {
-    fn next(&mut self) -> Result<Option<Word>, JaasError> {
-        self.rest = self.rest.trim_start();
-        let Some(first) = self.rest.chars().next() else {
-            return Ok(None);
-        };
-        match first {
-            ';' => {
-                self.rest = &self.rest[1..];
-                Ok(Some(Word::End))
+    fn sections(&mut self) -> Result<BTreeMap<String, Vec<Jaas>>, JaasError> {
+        let mut sections = BTreeMap::new();
+        while let Some(word) = self.next()? {
+            let (Word::Text(name), true) = (word, self.skip('{')?) else {
+                return Err(JaasError::NoSection);
+            };
+            let mut modules = Vec::new();
+            while !self.skip('}')? {
+                let Some(Word::Text(module)) = self.next()? else {
+                    return Err(JaasError::NoSection);
+                };
+                modules.push(self.module(module)?);
             }
-            '"' | '\'' => self.quoted(first).map(Some),
-            _ => {
-                let is_end = |c: char| c.is_whitespace() || matches!(c, ';' | '=' | '"');
-                let end = self.rest.find(is_end).unwrap_or(self.rest.len());
-                // A sign of its own, without a name before it.
-                let end = end.max(first.len_utf8());
-                let (word, rest) = self.rest.split_at(end);
-                self.rest = rest;
-                Ok(Some(Word::Text(word.to_owned())))
+            self.skip(';')?;
+            if sections.insert(name, modules).is_some() {
+                return Err(JaasError::RepeatedSection);
+            }
+        }
+        Ok(sections)
+    }
+
+    /// Reads the flag and the options of a module, and the semicolon after them.
+    fn module(&mut self, module: String) -> Result<Jaas, JaasError> {
+        let (mut options, mut is_flag_due) = (Vec::new(), true);
+        loop {
+            let name = match self.next()? {
+                Some(Word::Text(name)) => name,
+                Some(Word::Punctuation(';')) | None => return Ok(Jaas { module, options }),
+                Some(Word::Punctuation('=')) => return Err(JaasError::NoValue),
+                Some(Word::Punctuation(_)) => return Err(JaasError::NoSection),
+            };
+            let may_be_flag = std::mem::take(&mut is_flag_due);
+            if self.skip('=')? {
+                let Some(Word::Text(value)) = self.next()? else {
+                    return Err(JaasError::NoValue);
+                };
+                options.push((name, value));
+            } else if !may_be_flag {
+                return Err(JaasError::NoValue);
             }
         }
     }
 
+    fn next(&mut self) -> Result<Option<Word>, JaasError> {
+        self.skip_comments()?;
+        let Some(first) = self.rest.chars().next() else {
+            return Ok(None);
+        };
+        let is_punctuation =
+            |c: char| matches!(c, ';' | '=') || (self.is_file && matches!(c, '{' | '}'));
+        if matches!(first, '"' | '\'') {
+            return self.quoted(first).map(Some);
+        }
+        if is_punctuation(first) {
+            self.rest = &self.rest[1..];
+            return Ok(Some(Word::Punctuation(first)));
+        }
+        let is_end = |(at, c): &(usize, char)| {
+            let rest = &self.rest[*at..];
+            c.is_whitespace()
+                || *c == '"'
+                || is_punctuation(*c)
+                || (self.is_file && (rest.starts_with("//") || rest.starts_with("/*")))
+        };
+        if self.is_file && matches!(first, '#' | '/') {
+            return Err(JaasError::WrongComment);
+        }
+        let end = self
+            .rest
+            .char_indices()
+            .find(is_end)
+            .map_or(self.rest.len(), |(at, _)| at);
+        let (word, rest) = self.rest.split_at(end);
+        self.rest = rest;
+        Ok(Some(Word::Text(word.to_owned())))
+    }
+
+    /// The escapes are those of Java's `StreamTokenizer`.
     fn quoted(&mut self, quote: char) -> Result<Word, JaasError> {
         let mut text = String::new();
-        let mut characters = self.rest[1..].char_indices();
+        let mut characters = self.rest[1..].char_indices().peekable();
         while let Some((at, character)) = characters.next() {
-            match character {
-                '\\' => text.extend(characters.next().map(|(_, escaped)| match escaped {
-                    'n' => '\n',
-                    't' => '\t',
-                    'r' => '\r',
-                    other => other,
-                })),
-                end if end == quote => {
-                    self.rest = &self.rest[at + 2..];
-                    return Ok(Word::Text(text));
-                }
-                other => text.push(other),
+            if character == quote {
+                self.rest = &self.rest[at + 2..];
+                return Ok(Word::Text(text));
             }
+            let escaped = characters
+                .next_if(|_| character == '\\')
+                .map(|(_, next)| next);
+            text.push(match escaped {
+                None => character,
+                Some('a') => '\u{7}',
+                Some('b') => '\u{8}',
+                Some('f') => '\u{c}',
+                Some('n') => '\n',
+                Some('r') => '\r',
+                Some('t') => '\t',
+                Some('v') => '\u{b}',
+                Some(first @ '0'..='7') => {
+                    let more =
+                        std::iter::from_fn(|| characters.next_if(|(_, digit)| digit.is_digit(8)));
+                    let more = more
+                        .take(if first <= '3' { 2 } else { 1 })
+                        .map(|(_, digit)| digit);
+                    let digits = std::iter::once(first)
+                        .chain(more)
+                        .filter_map(|digit| digit.to_digit(8));
+                    char::from_u32(digits.fold(0, |code, digit| code * 8 + digit)).unwrap_or(first)
+                }
+                Some(other) => other,
+            });
         }
         Err(JaasError::Unclosed)
     }
 
-    fn is_assignment(&self) -> bool {
-        self.rest.trim_start().starts_with('=')
+    /// Skips this punctuation if it comes next.
+    fn skip(&mut self, punctuation: char) -> Result<bool, JaasError> {
+        self.skip_comments()?;
+        let rest = self.rest.strip_prefix(punctuation);
+        self.rest = rest.unwrap_or(self.rest);
+        Ok(rest.is_some())
     }
 
-    fn skip_sign(&mut self) {
-        let rest = self.rest.trim_start();
-        self.rest = rest.strip_prefix('=').unwrap_or(rest);
+    fn skip_comments(&mut self) -> Result<(), JaasError> {
+        loop {
+            self.rest = self.rest.trim_start();
+            if let Some(comment) = self.rest.strip_prefix("//") {
+                self.rest = comment.trim_start_matches(|c| !matches!(c, '\n' | '\r'));
+            } else if let Some(comment) = self.rest.strip_prefix("/*") {
+                self.rest = comment
+                    .split_once("*/")
+                    .ok_or(JaasError::UnclosedComment)?
+                    .1;
+            } else {
+                return Ok(());
+            }
+        }
     }
 }
 
@@ -190,6 +335,48 @@ mod tests {
     }
 
     #[test]
+    fn a_file_has_sections_and_comments_hide_what_is_in_them() {
+        let text = "/* KafkaServer { M required user_old=\"x\"; }; */\r\n\
+                    KafkaServer{M required // user_gone=\"x\"\r user_a=\"//;}/*\" /* user_b=\"x\" */ user_c=y//z\n;\n\
+                    N optional;};\n\"in.KafkaServer\" { M required user_a=\"\\101\\0618\"; };";
+        let file = JaasFile::parse(text).expect("a file");
+        let [first, second] = file.section("KafkaServer").expect("a section") else {
+            panic!("{file:?}");
+        };
+        let users: Vec<_> = first.options_after("user_").collect();
+        assert_eq!(
+            (users, second.module()),
+            (vec![("a", "//;}/*"), ("c", "y")], "N")
+        );
+        let own = &file.section("in.KafkaServer").expect("a section")[0];
+        assert_eq!(own.option("user_a"), Some("A18"));
+    }
+
+    #[test]
+    fn a_wrong_file_is_rejected_with_its_line() {
+        let error = |text| JaasFile::parse(text).expect_err("wrong");
+        assert_eq!(
+            error("A {\n M required\n a=b\n};"),
+            (4, JaasError::NoSection)
+        );
+        assert_eq!(error("A {\n M required a=b;"), (2, JaasError::NoSection));
+        assert_eq!(error("A {};\n/* B {};"), (2, JaasError::UnclosedComment));
+        assert_eq!(error("A {};\nA {};"), (2, JaasError::RepeatedSection));
+        assert_eq!(
+            error("A { M required\n# user_a=b\n; };"),
+            (2, JaasError::NoValue)
+        );
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn any_option_survives_its_line(name in ".*", value in "(?s).*") {
+            let jaas = Jaas::new("M".to_owned(), vec![(name, value)]);
+            proptest::prop_assert_eq!(Jaas::parse(&jaas.to_line()), Ok(jaas));
+        }
+    }
+
+    #[test]
     fn what_is_wrong_is_named_without_values() {
         let error = |text| Jaas::parse(text).expect_err("wrong");
         assert_eq!(error("  "), JaasError::Empty);
@@ -197,5 +384,19 @@ mod tests {
         assert_eq!(error("M required username=;"), JaasError::NoValue);
         assert_eq!(error("M required password=\"x;"), JaasError::Unclosed);
         assert_eq!(error("M required; N required;"), JaasError::Several);
+    }
+
+    #[test]
+    fn what_only_looks_like_a_comment_neither_admits_a_user_nor_shortens_a_password() {
+        let file = "KafkaServer {\n#org.apache.PlainLoginModule required user_old=\"x\";\n};";
+        assert_eq!(
+            JaasFile::parse(file).unwrap_err(),
+            (2, JaasError::WrongComment)
+        );
+        let line = Jaas::parse("M required user_a=ab//cd user_b=x;").unwrap();
+        assert_eq!(
+            [line.option("user_a"), line.option("user_b")],
+            [Some("ab//cd"), Some("x")]
+        );
     }
 }

@@ -163,6 +163,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("security.inter.broker.protocol", "The protocol brokers use among themselves, if inter.broker.listener.name is not set."),
     ("socket.request.max.bytes", "The largest request; a larger one closes its connection."),
     ("socket.send.buffer.bytes", "What the kernel keeps of the answers on a connection until the client has acknowledged them. More helps consumers that are many milliseconds away, and costs CPU where they are near. -1 lets the kernel choose. The default is 262144 where Kafka's is 102400."),
+    ("ssl.cipher.suites", "The cipher suites that are enabled, by their IANA names. By default all that rustls has: AES-GCM and ChaCha20, with ECDHE in TLS 1.2."),
     ("ssl.client.auth", "Whether clients of listeners with TLS show a certificate: required, requested (they may, and it must be valid) or none. This key and all other ssl keys can be set for one listener: listener.name.NAME.ssl.client.auth, with the name in lower case."),
     ("ssl.enabled.protocols", "The versions of TLS that listeners speak: TLSv1.2, TLSv1.3 or both. Older ones are passed over."),
     ("ssl.endpoint.identification.algorithm", "Whether a node checks that another one's certificate is for the host it connects to: https, or nothing to switch that off."),

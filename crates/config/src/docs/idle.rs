@@ -97,7 +97,6 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("socket.listen.backlog.size", "No effect: the system's own limit holds."),
     ("socket.receive.buffer.bytes", "No effect: the system chooses the size, and adapts it to the connection."),
     ("ssl.allow.", "No effect: the files that the ssl keys name are read again whatever names are in them."),
-    ("ssl.cipher.suites", "No effect: every cipher that is offered is safe."),
     ("ssl.engine.factory.class", CLASSES),
     ("ssl.keymanager.algorithm", JAVA_TLS),
     ("ssl.protocol", JAVA_TLS),

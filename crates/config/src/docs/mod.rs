@@ -9,6 +9,7 @@ mod topic;
 use crate::key::Scope;
 use crate::listener_keys;
 use crate::of_listener;
+use crate::security_keys;
 use crate::table;
 
 /// Keys of a node that have an effect only if they are set at run time, and not in its file.
@@ -22,7 +23,10 @@ const ONLY_IN_FILE: &str = "No effect at run time: the node's file sets it.";
 
 /// The description of an unknown key that was set at run time.
 pub(crate) fn describe_unlisted(name: &str) -> &'static str {
-    let of_listener = || documentation(Scope::Broker, listener_keys::known(name)?.name());
+    let is_applied = security_keys::dynamic_listener_of(name).is_some();
+    let applied =
+        listener_keys::known(name).or(listener_keys::known_in_file(name).filter(|_| is_applied));
+    let of_listener = || documentation(Scope::Broker, applied?.name());
     let only_in_file = || listener_keys::known_in_file(name).map(|_| ONLY_IN_FILE);
     why_idle_in_file(name)
         .or_else(of_listener)

@@ -138,7 +138,7 @@ fn keys_without_effect_in_a_file_are_known() {
     for name in [
         "num.io.threads",
         "raudal.broker.drain",
-        "listener.name.external.ssl.cipher.suites",
+        "listener.name.external.ssl.provider",
         "listener.name.external.num.network.threads",
         "listener.name.external.x",
         "listener.name.EXTERNAL.max.connections",

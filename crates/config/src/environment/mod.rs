@@ -6,6 +6,7 @@
 //! often called `kafka`.
 
 mod addresses;
+mod image_logins;
 mod keys;
 mod names;
 mod value;
@@ -30,7 +31,8 @@ impl Properties {
         zookeeper::leave_out(&mut keys, self, &mut warnings);
         let addresses = addresses::of_older_keys(&mut keys, self);
         for (key, Given { variable, value }) in keys {
-            self.set_from_variable(key, value, variable);
+            let value = value::unescaped(&key, Given { variable, value }, &mut warnings);
+            self.set_from_variable(key, &value, variable);
         }
         for (key, value, variable) in addresses {
             self.set_from_variable(key.to_owned(), &value, variable);

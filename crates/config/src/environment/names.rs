@@ -1,8 +1,9 @@
 //! The names of variables, and the keys that they stand for.
 
+use super::image_logins;
 use crate::key::Scope;
 use crate::server::Warning;
-use crate::table;
+use crate::{listener_keys, table};
 
 const PREFIX: &str = "KAFKA_";
 
@@ -53,7 +54,8 @@ pub(super) fn of<'v>(variable: &'v str, value: &str) -> Option<Name<'v>> {
     let Some(name) = variable.strip_prefix(PREFIX) else {
         return in_lower_case(variable);
     };
-    if name.is_empty() || NOT_KEYS.contains(&variable) || is_of_kubernetes(variable, value) {
+    let is_other = NOT_KEYS.contains(&variable) || image_logins::is_read_here(variable);
+    if name.is_empty() || is_other || is_of_kubernetes(variable, value) {
         return None;
     }
     Some(match (name.strip_prefix(CFG), foreign_prefix(name)) {
@@ -91,11 +93,20 @@ fn in_lower_case(variable: &str) -> Option<Name<'_>> {
 }
 
 fn key_of(name: &str) -> String {
-    name.to_lowercase()
+    let key = name
+        .to_lowercase()
         .replace("___", "-")
         .replace("__", "\u{0}")
         .replace('_', ".")
-        .replace('\u{0}', "_")
+        .replace('\u{0}', "_");
+    // Bitnami's image takes the listeners SASL_SSL and SASL_PLAINTEXT with a single underscore.
+    let joined = key.replacen("listener.name.sasl.", "listener.name.sasl_", 1);
+    let is_known = |key: &str| listener_keys::known_in_file(key).is_some();
+    if !is_known(&key) && is_known(&joined) {
+        joined
+    } else {
+        key
+    }
 }
 
 fn is_known(key: &str) -> bool {

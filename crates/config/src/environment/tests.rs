@@ -248,3 +248,28 @@ fn hosts_and_ports_of_older_versions_are_listeners() {
         expected(":9095", "localhost:9095")
     );
 }
+
+#[test]
+fn a_value_has_the_escapes_of_a_properties_file() {
+    let read = |variable, value, key| {
+        let mut properties = Properties::new();
+        properties.set_environment([(variable, value)]);
+        properties.get(key).map(str::to_owned)
+    };
+    let line = |value| {
+        let variable = "KAFKA_CFG_LISTENER_NAME_SASL_SSL_PLAIN_SASL_JAAS_CONFIG";
+        read(
+            variable,
+            value,
+            "listener.name.sasl_ssl.plain.sasl.jaas.config",
+        )
+        .expect("set")
+    };
+    assert_eq!(
+        line("M required \\\r\n  a=\"1\" \\ b=\"2\";"),
+        "M required a=\"1\"  b=\"2\";"
+    );
+    assert_eq!(line(r#"M required a="x\" y";"#), r#"M required a="x\" y";"#);
+    let rack = |value| read("KAFKA_BROKER_RACK", value, "broker.rack").expect("set");
+    assert_eq!([r"a\u00f1o\\b", r"c\"].map(rack), [r"año\b", r"c\"]);
+}

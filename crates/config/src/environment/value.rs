@@ -1,11 +1,13 @@
 //! The values of variables. Compose files, env files and shells treat quotes, empty values and line ends each in their
 //! own way, so that a value may carry what was only meant to enclose it.
 
+use security::jaas::Jaas;
+
 use super::keys::Given;
 use crate::Kind;
 use crate::key::Scope;
 use crate::server::Warning;
-use crate::{listener_keys, table};
+use crate::{listener_keys, properties, table};
 
 /// Kafka counts this one among the passwords, since it may have one.
 const LOGIN: &str = "sasl.jaas.config";
@@ -36,6 +38,25 @@ pub(super) fn clean<'v>(
         return None;
     }
     Some(value)
+}
+
+/// Applies the escapes of a properties file, into which Kafka's images write each value as it is.
+pub(super) fn unescaped(key: &str, given: Given<'_>, warnings: &mut Vec<Warning>) -> String {
+    let written = given.value;
+    let Some(value) = properties::unescape_value(written).filter(|value| value != written) else {
+        return written.to_owned();
+    };
+    if key.ends_with(LOGIN) {
+        // Here `\"` may be meant for JAAS, and not for the properties file.
+        match (Jaas::parse(&value), Jaas::parse(written)) {
+            (Err(_), Ok(_)) => return written.to_owned(),
+            (Ok(unescaped), Ok(as_written)) if unescaped != as_written => {}
+            _ => return value,
+        }
+    }
+    let message = "a backslash in it is an escape, as in a properties file; write two for one that is to stay";
+    warnings.push(Warning::new(given.variable, message));
+    value
 }
 
 /// What stands between quotes that enclose the whole text.

@@ -123,6 +123,7 @@ pub(super) fn build(
         access,
         logins,
         node_logins,
+        initial_scram_users: Vec::new(),
         properties,
         warnings,
     })

@@ -9,8 +9,8 @@ use crate::invalid::{Invalid, nearest};
 use crate::key::{Key, Scope};
 use crate::listener_keys;
 use crate::properties::Properties;
-use crate::table;
 use crate::value::Kind;
+use crate::{sasl, security_keys, table, tls};
 
 /// The keys of MirrorMaker 2 stand after this. The mirror reads and checks them.
 pub const MIRROR_PREFIX: &str = "raudal.mirror.";
@@ -75,6 +75,14 @@ pub(super) fn check(properties: &Properties) -> Findings {
     for (name, text) in properties.iter() {
         findings.check(name, text, properties);
     }
+    let is_secured = tls::is_used(properties) || sasl::is_used(properties);
+    let ignored = properties
+        .iter()
+        .filter(|(name, text)| is_secured && is_security_key_without_effect(name, text));
+    findings.problems.extend(ignored.map(|(name, text)| {
+        let reason = "it decides who is trusted or who a client is, and classes and providers cannot be loaded";
+        Problem::new(name, Some(text), reason, "take it out if the built-in behaviour is what you want")
+    }));
     for (name, line) in properties.cut_short() {
         let message = format!(
             "line {line}: a blank stands after the backslash at the end, so the next line does not belong to \
@@ -92,6 +100,21 @@ pub(super) fn check(properties: &Properties) -> Findings {
         findings.warnings.extend(contradictions::check(properties));
     }
     findings
+}
+
+fn is_fragment(name: &str, text: &str) -> bool {
+    name.contains(['"', '\'', ';'])
+        || (!name.contains('.') && text.trim_matches(['=', ' ']).is_empty())
+}
+
+fn is_security_key_without_effect(name: &str, text: &str) -> bool {
+    let key = security_keys::unprefixed(name);
+    // Only OAUTHBEARER reads this key, and checks its class itself.
+    let is_handler = key == "sasl.server.callback.handler.class";
+    table::key(Scope::Broker, key).is_some()
+        && security_keys::is_about_security(key)
+        && (is_handler || !has_effect(Scope::Broker, key))
+        && !security_keys::may_be_ignored(key, text)
 }
 
 impl Findings {
@@ -123,6 +146,11 @@ impl Findings {
                     self.warnings
                         .push(Warning::new(variable.unwrap_or(name), message));
                 }
+            }
+            // The rest of a line that was cut is read as a key, and may be a password or a part of a private key.
+            Err(Invalid::UnknownKey { .. }) if is_fragment(name, text) => {
+                let message = "a line is neither a comment nor KEY=VALUE, and is ignored; does the line before it lack a backslash?";
+                self.warnings.push(Warning::new("[hidden]", message));
             }
             Err(Invalid::UnknownKey { .. }) => self.unknown(name, variable),
             Err(Invalid::Value { value, reason, .. })

@@ -137,6 +137,8 @@ pub struct ServerConfig {
     pub logins: BTreeMap<String, Logins>,
     /// How this node logs in at others, for each listener with SASL on which it calls them.
     pub node_logins: BTreeMap<String, NodeLogin>,
+    /// The SCRAM users that the variables of a container give a new cluster. [`ServerConfig::new`] leaves it empty.
+    pub initial_scram_users: Vec<sasl::InitialScramUser>,
     /// The values set by the operator, by name: the file layer of [`crate::Layers`]. It also has values that the node
     /// has chosen itself, such as a data directory without a file.
     pub properties: Properties,

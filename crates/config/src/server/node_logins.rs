@@ -66,8 +66,17 @@ pub(super) fn read(
     let of_controllers = listeners.secured_controllers.iter();
     let of_controllers = of_controllers.map(|(name, protocol)| (name, *protocol, TO_CONTROLLERS));
     let called = of_brokers.chain(of_controllers);
-    let called = called.filter(|(_, protocol, key)| {
-        protocol.has_sasl() && !(is_alone && properties.get(key).is_none())
+    let has_account = |listener: &str| {
+        let keys = Mechanism::ALL
+            .map(crate::sasl::jaas_key)
+            .into_iter()
+            .chain([JAAS.to_owned()]);
+        let mut lines = keys.filter_map(|key| of_listener::text(properties, listener, &key));
+        lines.any(|line| line.contains("username"))
+    };
+    let called = called.filter(|(listener, protocol, key)| {
+        let is_configured = properties.get(key).is_some() && has_account(listener);
+        protocol.has_sasl() && (is_configured || !is_alone)
     });
     called
         .map(|(listener, _, key)| Ok((listener.clone(), login(properties, listener, key)?)))

@@ -1,0 +1,131 @@
+//! The stores and the PLAIN users of a broker's listener, which `kafka-configs` changes for one broker at run time.
+
+use security::jaas::Jaas;
+use security::sasl::Mechanism;
+
+use crate::properties::Properties;
+use crate::security_keys::{PLAIN_USERS, dynamic_listener_of};
+use crate::server::ServerConfig;
+use crate::{of_listener, sasl};
+
+/// The full name of the key with a listener's PLAIN users.
+#[must_use]
+pub fn plain_users_key(listener: &str) -> String {
+    of_listener::join(listener, PLAIN_USERS)
+}
+
+/// The node's file, with those of a broker's dynamic configs that are such keys.
+pub fn overlay<'d>(
+    file: &Properties,
+    dynamic: impl IntoIterator<Item = (&'d str, &'d str)>,
+) -> Properties {
+    let mut properties = file.clone();
+    for (name, value) in dynamic
+        .into_iter()
+        .filter(|(name, _)| dynamic_listener_of(name).is_some())
+    {
+        properties.set(name, value);
+    }
+    properties
+}
+
+/// Checks what needs no file: that the broker has a listener on which this key acts, and that a JAAS line works there.
+/// `next` is the [`overlay`] after the change.
+///
+/// # Errors
+/// A message for the client, without a password.
+pub fn check(config: &ServerConfig, next: &Properties, name: &str) -> Result<(), String> {
+    let wanted = dynamic_listener_of(name).unwrap_or_default();
+    let mut listeners = config.listeners.broker.iter();
+    let Some(listener) = listeners.find(|listener| listener.name.eq_ignore_ascii_case(wanted))
+    else {
+        return Err("the broker has no listener of that name. Those of controllers and of HTTP reload their files".to_owned());
+    };
+    if next
+        .get(name)
+        .is_some_and(|value| value.contains("${") && config.properties.get(name) != Some(value))
+    {
+        return Err(
+            "placeholders of config providers are resolved only in the node's file".to_owned(),
+        );
+    }
+    if !name.ends_with(PLAIN_USERS) {
+        return listener
+            .protocol
+            .has_tls()
+            .then_some(())
+            .ok_or_else(|| "the listener has no TLS".to_owned());
+    }
+    let logins = config.logins.get(&listener.name);
+    if !logins.is_some_and(|logins| logins.mechanisms.contains(&Mechanism::Plain)) {
+        return Err("the listener does not enable PLAIN".to_owned());
+    }
+    let users = sasl::plain_users(next, &listener.name).map_err(|problem| problem.reason)?;
+    let own = config.node_logins.get(&listener.name);
+    let Some(own) = own.filter(|own| own.mechanism == Mechanism::Plain) else {
+        return Ok(());
+    };
+    let jaas = next.get(name).and_then(|line| Jaas::parse(line).ok());
+    let keeps = |option, value: &str| {
+        jaas.as_ref()
+            .and_then(|jaas| jaas.option(option))
+            .is_none_or(|new| new == value)
+    };
+    let is_kept = keeps("username", &own.user) && keeps("password", &own.password);
+    if is_kept && users.get(&own.user) == Some(&own.password) {
+        return Ok(());
+    }
+    Err(format!(
+        "brokers log in to each other as {0}, so username, password and user_{0} have to stay as in the node's file",
+        own.user
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::server::Surroundings;
+
+    #[test]
+    fn a_change_that_could_not_act_or_would_lock_brokers_out_is_rejected() {
+        let key = plain_users_key("sasl_plaintext");
+        let line = |options: &str| format!("PlainLoginModule required {options};");
+        let file = format!(
+            "listeners=SASL_PLAINTEXT://localhost:1\nsasl.enabled.mechanisms=PLAIN\n\
+             sasl.mechanism.inter.broker.protocol=PLAIN\n{key}={}",
+            line("username=n password=p user_n=p")
+        );
+        let surroundings = Surroundings {
+            host_name: "here".to_owned(),
+            has_file: true,
+        };
+        let config = ServerConfig::new(Properties::parse(&file).unwrap(), &surroundings).unwrap();
+        let checked = |name: &str, value: &str| {
+            check(&config, &overlay(&config.properties, [(name, value)]), name)
+        };
+        assert_eq!(checked(&key, &line("user_n=p user_ana=x")), Ok(()));
+        for (name, value, reason) in [
+            (&*key, line("user_ana=x"), "user_n"),
+            (&*key, line("username=n password=other user_n=p"), "user_n"),
+            (&*key, line("user_n=\"p"), "not closed"),
+            (
+                &*key,
+                line("user_n=p user_ana=\"${env:X}\""),
+                "placeholders",
+            ),
+            (
+                "listener.name.sasl_plaintext.ssl.keystore.location",
+                "/k".to_owned(),
+                "no TLS",
+            ),
+            (
+                "listener.name.other.ssl.keystore.location",
+                "/k".to_owned(),
+                "no listener",
+            ),
+        ] {
+            let error = checked(name, &value).unwrap_err();
+            assert!(error.contains(reason), "{error}");
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! The JAAS file that `-Djava.security.auth.login.config` names in `KAFKA_OPTS`, for servers and for clients.
+//!
+//! As in Kafka, a listener takes its own `sasl.jaas.config` first, then the section `NAME.KafkaServer`, then `KafkaServer`.
+//! A client without `sasl.jaas.config` takes `KafkaClient`.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use security::jaas::{Jaas, JaasFile};
+use security::sasl::Mechanism;
+
+use crate::properties::Properties;
+use crate::providers::System;
+use crate::server::Problem;
+use crate::{of_listener, sasl, text};
+
+const PROPERTY: &str = "java.security.auth.login.config";
+/// The variables with options for the JVM, in the order in which it gets them. The last value of a property counts.
+const VARIABLES: [&str; 6] = [
+    "JAVA_TOOL_OPTIONS",
+    "KAFKA_HEAP_OPTS",
+    "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_JMX_OPTS",
+    "KAFKA_OPTS",
+    "EXTRA_ARGS",
+];
+/// Files for Kafka often have it beside the others. A listener that enables GSSAPI is rejected elsewhere.
+const KERBEROS_MODULE: &str = "Krb5LoginModule";
+
+/// The file, with the system properties that its values may name as `${name}`.
+struct NamedJaasFile {
+    path: String,
+    file: JaasFile,
+    system_properties: BTreeMap<String, String>,
+}
+
+impl NamedJaasFile {
+    fn read(system: &dyn System) -> Result<Option<Self>, Problem> {
+        let options: Vec<String> = VARIABLES
+            .iter()
+            .filter_map(|name| system.variable(name))
+            .collect();
+        let words = options
+            .iter()
+            .flat_map(|options| options.split_whitespace());
+        let pairs = words.filter_map(|word| {
+            word.trim_matches(['"', '\''])
+                .strip_prefix("-D")?
+                .split_once('=')
+        });
+        let pairs = pairs
+            .map(|(name, value)| (name.to_owned(), value.trim_matches(['"', '\'']).to_owned()));
+        let system_properties: BTreeMap<String, String> = pairs.collect();
+        let Some(path) = system_properties.get(PROPERTY) else {
+            return Ok(None);
+        };
+        // A second `=` tells Java to read no other file.
+        let path = path.trim_start_matches('=');
+        let path = path.strip_prefix("file:").unwrap_or(path).to_owned();
+        let unreadable = |why: String| problem(&path, format!("it cannot be read: {why}"));
+        let bytes = system.file(Path::new(&path)).map_err(unreadable)?;
+        let text = text::decode(&bytes).map_err(|error| unreadable(error.to_string()))?;
+        let file = JaasFile::parse(&text)
+            .map_err(|(line, error)| problem(&path, format!("line {line}: it {error}")))?;
+        Ok(Some(Self {
+            path,
+            file,
+            system_properties,
+        }))
+    }
+
+    /// The line for a mechanism. Of several modules for it, the first that has an option decides its value.
+    fn line(&self, section: &[Jaas], mechanism: Mechanism) -> Result<Option<String>, Problem> {
+        let is_known = |jaas: &&Jaas| {
+            let mut modules = Mechanism::ALL
+                .iter()
+                .map(|known| sasl::module_of(*known))
+                .chain([KERBEROS_MODULE]);
+            modules.any(|module| module == jaas.module())
+        };
+        if let Some(unknown) = section.iter().find(|jaas| !is_known(jaas)) {
+            // Any other word may be the rest of a password.
+            let name = Some(unknown.module()).filter(|name| name.ends_with("LoginModule"));
+            let reason = format!(
+                "{} is not a login module of Kafka, and classes cannot be loaded",
+                name.unwrap_or("a word after a semicolon or a brace")
+            );
+            return Err(problem(&self.path, reason));
+        }
+        let module = sasl::module_of(mechanism);
+        let mut last_first = section
+            .iter()
+            .rev()
+            .filter(|jaas| jaas.module() == module)
+            .peekable();
+        if last_first.peek().is_none() {
+            return Ok(None);
+        }
+        let options = last_first.flat_map(|jaas| jaas.options_after(""));
+        let options = options.map(|(name, value)| Ok((name.to_owned(), self.expand(name, value)?)));
+        let options = options.collect::<Result<_, Problem>>()?;
+        Ok(Some(Jaas::new(module.to_owned(), options).to_line()))
+    }
+
+    fn expand(&self, option: &str, mut rest: &str) -> Result<String, Problem> {
+        let mut value = String::new();
+        while let Some((before, after)) = rest.split_once("${")
+            && let Some((name, after)) = after.split_once('}')
+        {
+            let unset = || {
+                problem(
+                    &self.path,
+                    format!("{option} names a system property that no -D option sets"),
+                )
+            };
+            value.extend([before, self.system_properties.get(name).ok_or_else(unset)?]);
+            rest = after;
+        }
+        Ok(value + rest)
+    }
+}
+
+fn problem(path: &str, reason: String) -> Problem {
+    Problem::new(
+        PROPERTY,
+        Some(path),
+        reason,
+        "correct the file, or its name in KAFKA_OPTS",
+    )
+}
+
+/// Sets `sasl.jaas.config` for each listener with SASL and each mechanism that has none of its own.
+///
+/// # Errors
+/// A listener depends on the file, and it cannot be used.
+pub fn apply_to_server(properties: &mut Properties, system: &dyn System) -> Result<(), Problem> {
+    let listeners = of_listener::speaking(properties, |protocol| protocol.starts_with("SASL"));
+    let has_own = |properties: &Properties, listener: &str, mechanism| {
+        of_listener::own_text(properties, listener, &sasl::jaas_key(mechanism)).is_some()
+    };
+    let has_any = |listener: &String| {
+        Mechanism::ALL
+            .iter()
+            .any(|mechanism| has_own(properties, listener, *mechanism))
+    };
+    let file = match NamedJaasFile::read(system) {
+        Ok(Some(file)) => file,
+        Err(problem) if !listeners.iter().all(has_any) => return Err(problem),
+        Ok(None) | Err(_) => return Ok(()),
+    };
+    for listener in &listeners {
+        let own = file.file.section(&format!("{listener}.KafkaServer"));
+        let Some(section) = own.or_else(|| file.file.section("KafkaServer")) else {
+            continue;
+        };
+        for mechanism in Mechanism::ALL {
+            if !has_own(properties, listener, mechanism)
+                && let Some(line) = file.line(section, mechanism)?
+            {
+                let key = of_listener::join(listener, &sasl::jaas_key(mechanism));
+                properties.set_from_variable(key, &line, &file.path);
+                // Kafka's default is GSSAPI, with which the node could not start.
+                if mechanism == Mechanism::Plain && properties.get(sasl::MECHANISMS).is_none() {
+                    properties.set(sasl::MECHANISMS, mechanism.name());
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The `sasl.jaas.config` of a client that logs in with this mechanism; `None` if no file or section has one.
+///
+/// # Errors
+/// The file cannot be used.
+pub fn client_line(mechanism: &str, system: &dyn System) -> Result<Option<String>, Problem> {
+    let Some(mechanism) = Mechanism::named(&mechanism.trim().to_ascii_uppercase()) else {
+        return Ok(None);
+    };
+    let Some(file) = NamedJaasFile::read(system)? else {
+        return Ok(None);
+    };
+    let section = file.file.section("KafkaClient").unwrap_or_default();
+    // In Java both modules only provide a name and a password, so files use them for either mechanism.
+    let mut line = file.line(section, mechanism)?;
+    for other in Mechanism::ALL
+        .into_iter()
+        .filter(|other| *other != Mechanism::OAuthBearer)
+    {
+        line = line.or(file.line(section, other)?);
+    }
+    Ok(line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sasl::Logins;
+    use crate::testing::FakeSystem;
+
+    const LISTENERS: &str =
+        "listeners=IN://:1,OUT://:2\nlistener.security.protocol.map=IN:SASL_SSL,OUT:SASL_SSL\n";
+
+    fn system(file: &str) -> FakeSystem {
+        let options = "-Xmx1g -Dpw=secret \"-Djava.security.auth.login.config==/jaas.conf\"";
+        FakeSystem::new(&[("KAFKA_OPTS", options)], &[("/jaas.conf", file)])
+    }
+
+    /// The users of each listener, with their passwords.
+    fn users(lines: &str, file: &str) -> Result<[String; 2], String> {
+        let mut properties = Properties::parse(&format!("{LISTENERS}{lines}")).unwrap();
+        apply_to_server(&mut properties, &system(file)).map_err(|problem| problem.to_string())?;
+        Ok(["IN", "OUT"].map(|listener| {
+            let users = Logins::read(&properties, listener).unwrap().users;
+            Vec::from_iter(
+                users
+                    .iter()
+                    .map(|(name, password)| format!("{name}:{password}")),
+            )
+            .join(" ")
+        }))
+    }
+
+    #[test]
+    fn a_listener_takes_its_key_then_its_section_then_the_common_one() {
+        let common = "KafkaServer { PlainLoginModule required user_a=\"1\"; PlainLoginModule required user_a=\"x\" user_b=\"${pw}\"; };";
+        assert_eq!(users("", common).unwrap(), ["a:1 b:secret", "a:1 b:secret"]);
+        let sections =
+            format!("{common} in.KafkaServer {{ PlainLoginModule required user_c=\"3\"; }};");
+        assert_eq!(users("", &sections).unwrap(), ["c:3", "a:1 b:secret"]);
+        let own = "listener.name.in.plain.sasl.jaas.config=PlainLoginModule required user_d=\"4\";";
+        assert_eq!(users(own, &sections).unwrap(), ["d:4", "a:1 b:secret"]);
+    }
+
+    #[test]
+    fn a_file_that_cannot_be_used_stops_the_start_without_showing_a_password() {
+        for (file, reason) in [
+            (
+                "KafkaServer {\nPlainLoginModule required user_a=\"s3cret;\n};",
+                "line 2",
+            ),
+            (
+                "KafkaServer { com.example.LdapLoginModule required; };",
+                "LdapLoginModule",
+            ),
+            (
+                "KafkaServer { PlainLoginModule required user_a=\"${s3cret}\"; };",
+                "system property",
+            ),
+        ] {
+            let error = users("", file).unwrap_err();
+            assert!(
+                error.contains(reason) && error.contains("/jaas.conf") && !error.contains("s3cret"),
+                "{error}"
+            );
+        }
+        let mut without_sasl = Properties::parse("listeners=PLAINTEXT://:1").unwrap();
+        assert_eq!(
+            apply_to_server(&mut without_sasl, &system("nonsense")),
+            Ok(())
+        );
+    }
+
+    #[test]
+    fn a_client_takes_its_own_section() {
+        let file = "KafkaServer { PlainLoginModule required username=node; };\
+                    KafkaClient { PlainLoginModule required username=ana; };";
+        let line = client_line("scram-sha-256", &system(file))
+            .unwrap()
+            .unwrap();
+        assert_eq!(Jaas::parse(&line).unwrap().option("username"), Some("ana"));
+    }
+}

@@ -1,0 +1,197 @@
+//! The keys about trust, identity and secrets. One of them that has no effect is rejected, unless it is listed here as one
+//! that cannot change who is trusted or who a client is.
+
+use crate::key::Scope;
+use crate::value::Kind;
+use crate::{of_listener, table};
+
+const PREFIXES: [&str; 9] = [
+    "allow.everyone.",
+    "authorizer.",
+    "config.providers",
+    "delegation.token.",
+    "principal.",
+    "sasl.",
+    "security.",
+    "ssl.",
+    "super.users",
+];
+
+/// Keys, or their prefixes, that may have any value.
+const INERT: [&str; 23] = [
+    // For GSSAPI, and for a node that logs in with OAUTHBEARER. Both are rejected themselves.
+    "sasl.kerberos.",
+    "sasl.oauthbearer.assertion.",
+    "sasl.oauthbearer.client.",
+    "sasl.oauthbearer.jwt.retriever.class",
+    "sasl.oauthbearer.scope",
+    "sasl.oauthbearer.token.endpoint.url",
+    // For a server that checks tokens, in a file that clients share with it.
+    "sasl.oauthbearer.clock.skew.seconds",
+    "sasl.oauthbearer.jwks.",
+    "sasl.oauthbearer.sub.claim.name",
+    "ssl.client.auth",
+    "ssl.principal.mapping.rules",
+    // Timeouts, sizes and encodings.
+    "sasl.login.connect.timeout.ms",
+    "sasl.login.read.timeout.ms",
+    "sasl.login.refresh.",
+    "sasl.login.retry.",
+    "sasl.oauthbearer.header.urlencode",
+    "sasl.oauthbearer.method",
+    "sasl.server.max.receive.size",
+    // A keystore may always change its names at run time.
+    "ssl.allow.",
+    // How Java picks its key and its random numbers, and the highest version that it offers.
+    "ssl.keymanager.algorithm",
+    "ssl.protocol",
+    "ssl.secure.random.implementation",
+    // librdkafka's list of certificate stores on Windows.
+    "ssl.ca.certificate.stores",
+];
+
+pub(crate) const PLAIN_USERS: &str = "plain.sasl.jaas.config";
+const STORE_KEYS: [&str; 10] = [
+    "ssl.key.password",
+    "ssl.keystore.certificate.chain",
+    "ssl.keystore.key",
+    "ssl.keystore.location",
+    "ssl.keystore.password",
+    "ssl.keystore.type",
+    "ssl.truststore.certificates",
+    "ssl.truststore.location",
+    "ssl.truststore.password",
+    "ssl.truststore.type",
+];
+
+/// Why any other security key is rejected at run time.
+pub(crate) const ONLY_THESE: &str = "At run time only a listener's ssl.keystore.*, ssl.truststore.*, ssl.key.password and \
+                                     plain.sasl.jaas.config change, with the listener's name in lower case. Set it in \
+                                     the node's file, and restart the node.";
+
+/// The listener, if `name` is one of its security keys that change at run time.
+#[must_use]
+pub fn dynamic_listener_of(name: &str) -> Option<&str> {
+    let (listener, key) = of_listener::split(name)?;
+    let is_applied =
+        (key == PLAIN_USERS || STORE_KEYS.contains(&key)) && !listener.contains(char::is_uppercase);
+    is_applied.then_some(listener)
+}
+
+/// The values that ask for what Raudal does anyway: Kafka's own classes and Java's own algorithms.
+fn is_built_in(key: &str, value: &str) -> bool {
+    let is_class = key.ends_with(".class");
+    value.is_empty()
+        || (is_class
+            && value.starts_with("org.apache.kafka.common.security.")
+            && !value.contains("Unsecured"))
+        || (key == "ssl.trustmanager.algorithm"
+            && ["PKIX", "SunPKIX", "SunX509", "X509"].contains(&value))
+        || (key == "ssl.provider" && value == "SunJSSE")
+}
+
+/// The key without the prefixes of a listener and of a mechanism.
+pub(crate) fn unprefixed(name: &str) -> &str {
+    let key = of_listener::split(name).map_or(name, |(_, key)| key);
+    match key.split_once('.') {
+        Some((mechanism, rest))
+            if ["plain", "oauthbearer", "gssapi"].contains(&mechanism)
+                || mechanism.starts_with("scram") =>
+        {
+            rest
+        }
+        _ => key,
+    }
+}
+
+/// Whether the key, also that of a listener, is about trust, identity or secrets.
+#[must_use]
+pub fn is_about_security(name: &str) -> bool {
+    let key = unprefixed(name);
+    PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+        || table::key(Scope::Broker, key).is_some_and(|known| known.kind() == Kind::Password)
+}
+
+/// Whether a server or a client that does not act on this security key may go on without it.
+#[must_use]
+pub fn may_be_ignored(name: &str, value: &str) -> bool {
+    let key = unprefixed(name);
+    INERT.iter().any(|inert| key.starts_with(inert)) || is_built_in(key, value.trim())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::server::{ServerConfig, Surroundings};
+    use crate::{Properties, broker, has_effect};
+
+    const SECURED: &str =
+        "listeners=SASL_SSL://localhost:1\nsasl.enabled.mechanisms=SCRAM-SHA-256\n";
+
+    fn security_keys() -> Vec<&'static str> {
+        let names = table::keys(Scope::Broker).iter().map(crate::Key::name);
+        names.filter(|name| is_about_security(name)).collect()
+    }
+
+    fn start(line: &str) -> Result<ServerConfig, String> {
+        let surroundings = Surroundings {
+            host_name: "here".to_owned(),
+            has_file: true,
+        };
+        let properties = Properties::parse(&format!("{SECURED}{line}")).unwrap();
+        ServerConfig::new(properties, &surroundings).map_err(|problems| problems.to_string())
+    }
+
+    #[test]
+    fn every_security_key_in_a_file_acts_or_is_rejected_or_is_listed_as_inert() {
+        start("").unwrap();
+        let idle = security_keys()
+            .into_iter()
+            .filter(|name| !has_effect(Scope::Broker, name));
+        let deciding: Vec<&str> = idle
+            .filter(|name| !may_be_ignored(name, "com.example.Own"))
+            .collect();
+        assert!(
+            deciding.contains(&"principal.builder.class")
+                && deciding.contains(&"ssl.engine.factory.class")
+        );
+        for key in deciding {
+            for name in [key.to_owned(), format!("listener.name.sasl_ssl.{key}")] {
+                let error = start(&format!("{name}=com.example.Own")).unwrap_err();
+                assert!(error.starts_with(&name), "{error}");
+            }
+        }
+        let handler = "listener.name.sasl_ssl.scram-sha-256.sasl.server.callback.handler.class";
+        assert!(
+            start(&format!("{handler}=com.example.Ldap"))
+                .unwrap_err()
+                .starts_with(handler)
+        );
+        start("principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder").unwrap();
+    }
+
+    #[test]
+    fn every_security_key_at_run_time_is_applied_or_rejected() {
+        let mut applied_count = 0;
+        for key in security_keys() {
+            for prefix in [
+                "",
+                "listener.name.out.",
+                "listener.name.out.plain.",
+                "listener.name.OUT.",
+            ] {
+                let name = format!("{prefix}{key}");
+                let is_stored =
+                    |for_all| broker::check(for_all, [(&*name, "1")], &|_| None).is_ok();
+                assert!(!is_stored(true), "{name}");
+                assert_eq!(
+                    is_stored(false),
+                    dynamic_listener_of(&name).is_some(),
+                    "{name}"
+                );
+                applied_count += usize::from(is_stored(false));
+            }
+        }
+        assert_eq!(applied_count, 11);
+    }
+}
