@@ -91,7 +91,7 @@ impl Broker {
     ) -> Result<Self, BrokerError> {
         let config = Arc::clone(&options.config);
         let cluster_id = options.cluster_id.clone();
-        let bound = listeners::bind_all(&config).await?;
+        let mut bound = listeners::bind_all(&config).await?;
         let mut broker = Self::new(BrokerState::new(options));
         broker.stage = stage;
         broker.addresses = bound
@@ -118,6 +118,7 @@ impl Broker {
         broker.stage.send_replace(Stage::ReadingMetadata);
         let mut observer = Observer::new(Arc::clone(&state), Arc::clone(&broker.pulse));
         observer.catch_up(epoch).await?;
+        listeners::apply_dynamic_security(&mut bound, &state).await;
         broker.open_logs(&observer).await?;
         broker.start_observer(observer);
         broker.start_timers();

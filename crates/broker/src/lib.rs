@@ -14,6 +14,7 @@
 mod access;
 mod api;
 mod audit;
+mod audit_log;
 mod background;
 mod broker;
 mod configs;

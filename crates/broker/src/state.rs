@@ -18,7 +18,7 @@ use rpc::transport::Dialler;
 use storage::LogDirs;
 use types::{BrokerEpoch, Clock, NodeId};
 
-use crate::access::Audit;
+use crate::audit_log::AuditLog;
 use crate::background::timers::Timers;
 use crate::background::workers::Workers;
 use crate::configs;
@@ -72,6 +72,8 @@ pub struct BrokerOptions {
     pub controllers: ControllerClient,
     /// Calls other brokers.
     pub dialler: Dialler,
+    /// The stores of `dialler`, if it uses TLS. Dynamic configs of the inter-broker listener replace them.
+    pub inter_broker_tls: Option<net::tls::Connector>,
     /// What time it is.
     pub clock: Arc<dyn Clock>,
     /// Where the broker tells what it measures.
@@ -92,6 +94,7 @@ pub(crate) struct BrokerState {
     pub(crate) log_dirs: Arc<LogDirs>,
     pub(crate) controllers: ControllerClient,
     pub(crate) dialler: Dialler,
+    pub(crate) inter_broker_tls: Option<net::tls::Connector>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) auto_create: AutoCreate,
     pub(crate) producer_ids: Arc<ProducerIds>,
@@ -124,7 +127,7 @@ pub(crate) struct BrokerState {
     pub(crate) unclaimed: Unclaimed,
     pub(crate) recovery: BrokerRecovery,
     pub(crate) subscriptions: Subscriptions,
-    pub(crate) audit: Audit,
+    pub(crate) audit: AuditLog,
     pub(crate) usage: Usage,
     pub(crate) measured: Measured,
     cluster_id: String,
@@ -184,6 +187,7 @@ impl BrokerState {
             log_dirs: options.log_dirs,
             controllers: options.controllers,
             dialler: options.dialler,
+            inter_broker_tls: options.inter_broker_tls,
             clock: options.clock,
             auto_create: AutoCreate::default(),
             producer_ids,
@@ -202,7 +206,7 @@ impl BrokerState {
             troubled: Arc::default(),
             unclaimed: Unclaimed::default(),
             recovery: BrokerRecovery::default(),
-            audit: Audit::default(),
+            audit: AuditLog::default(),
             measured: Measured::new(options.metrics),
             cluster_id: options.cluster_id.unwrap_or_default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),

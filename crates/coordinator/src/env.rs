@@ -36,6 +36,14 @@ pub struct Caller {
     pub version: i16,
     /// Random, for the id of a member that has none yet.
     pub fresh_id: Uuid,
+    /// Limits what the client's pattern subscription matches. Set for heartbeats if there is an authorizer.
+    pub topic_filter: Option<Arc<dyn TopicFilter>>,
+}
+
+/// The topics that one client may describe.
+pub trait TopicFilter: std::fmt::Debug + Send + Sync {
+    /// Whether the ACLs of this image let the client describe the topic.
+    fn may_describe(&self, image: &MetadataImage, topic: &str) -> bool;
 }
 
 /// Which request of whom is being decided.

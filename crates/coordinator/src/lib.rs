@@ -48,7 +48,7 @@ pub use by_topic::by_topic;
 pub use consumer::compile_regex;
 pub use emptiness::Emptiness;
 pub use entries::{Entry, read_entries};
-pub use env::{Call, Caller, Committer, Context, Env, Now, Out, Token};
+pub use env::{Call, Caller, Committer, Context, Env, Now, Out, Token, TopicFilter};
 pub use group::Group;
 pub use loader::Loader;
 pub use offsets::Offsets;

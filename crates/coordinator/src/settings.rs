@@ -36,6 +36,8 @@ impl Choice {
 /// Configuration of all groups of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
+    /// Whether heartbeats carry a [`TopicFilter`](crate::TopicFilter).
+    pub has_authorizer: bool,
     /// `group.min.session.timeout.ms`.
     pub min_session_timeout: Duration,
     /// `group.max.session.timeout.ms`.
@@ -93,6 +95,7 @@ impl Default for Settings {
                 upgrade: true,
                 downgrade: true,
             },
+            has_authorizer: false,
             offset_metadata_max_bytes: 4096,
             commit_timeout: Duration::from_secs(5),
             offsets_retention: Duration::from_hours(24 * 7),

@@ -4,16 +4,26 @@
 //! A broker's log levels are its own, and a broker's configs are changed through that broker, whose
 //! file they must fit. Such resources are judged here and taken out; the rest is handed on.
 
+use std::sync::Arc;
+
+use config::security_keys::dynamic_listener_of;
 use metadata::ResourceKind;
 use net::server::Reply;
 use protocol::Str;
+use protocol::frame::encode_body;
 use protocol::messages::{alter_configs as legacy, incremental_alter_configs as incremental};
 use security::acl::Operation;
 use types::{ErrorCode, NodeId};
 
 use super::Ctx;
 use super::describe_configs::{self, BROKER_LOGGER, check_broker_id};
-use super::partly::{Partly, hand_on};
+use super::forward::on_behalf;
+use super::partly::{Partly, hand_on, hand_on_later};
+use crate::background::workers::run_blocking;
+use crate::lifecycle::dynamic_security::{self, SecurityConfigs};
+
+/// The operation of `IncrementalAlterConfigs` that removes a key.
+const DELETE: i8 = 1;
 
 /// Hands an `IncrementalAlterConfigs` on.
 pub(crate) fn handle_incremental(
@@ -29,8 +39,12 @@ pub(crate) fn handle_legacy(ctx: &Ctx<'_>, request: legacy::AlterConfigsRequest)
 }
 
 /// What the two APIs have in common.
-trait Alter: Partly {
+trait Alter: Partly + Send + 'static {
     type Resource;
+    /// Whether a resource loses the configs that the request does not name.
+    const REPLACES_ALL: bool;
+    /// Each key with its new value; `None` deletes it.
+    fn changes(resource: &Self::Resource) -> impl Iterator<Item = (&str, Option<&str>)>;
 
     fn resources(&mut self) -> &mut Vec<Self::Resource>;
     fn named(resource: &Self::Resource) -> (i8, &Str);
@@ -38,9 +52,20 @@ trait Alter: Partly {
 }
 
 macro_rules! alter {
-    ($module:ident, $request:ident, $resource:ident, $result:ident) => {
+    ($module:ident, $request:ident, $resource:ident, $result:ident, $replaces_all:literal, $sets:expr) => {
         impl Alter for $module::$request {
             type Resource = $module::$resource;
+            const REPLACES_ALL: bool = $replaces_all;
+
+            fn changes(resource: &Self::Resource) -> impl Iterator<Item = (&str, Option<&str>)> {
+                let configs = resource.configs.iter();
+                configs.map(|config| {
+                    (
+                        &*config.name,
+                        config.value.as_deref().filter(|_| $sets(config)),
+                    )
+                })
+            }
 
             fn resources(&mut self) -> &mut Vec<Self::Resource> {
                 &mut self.resources
@@ -78,27 +103,89 @@ alter!(
     incremental,
     IncrementalAlterConfigsRequest,
     AlterConfigsResource,
-    AlterConfigsResourceResponse
+    AlterConfigsResourceResponse,
+    false,
+    |config: &incremental::AlterableConfig| config.config_operation != DELETE
 );
 alter!(
     legacy,
     AlterConfigsRequest,
     AlterConfigsResource,
-    AlterConfigsResourceResponse
+    AlterConfigsResourceResponse,
+    true,
+    |_| true
 );
 
 fn handle<R: Alter>(ctx: &Ctx<'_>, mut request: R) -> Reply
 where
     R::Response: Send,
 {
-    let refused = take_refused(&mut request, |kind, name| {
+    let mut refused = take_refused(&mut request, |kind, name| {
         if kind == BROKER_LOGGER {
             check_access(ctx, kind, name)?;
         }
         check(kind, name, ctx.state.node_id())?;
         check_access(ctx, kind, name)
     });
-    hand_on(ctx, &request, refused)
+    let config = Arc::clone(&ctx.state.config);
+    let current = dynamic_security::configs(&config, &ctx.image());
+    let (next, named) = security_changes(&mut request, &current);
+    if named.is_empty() {
+        return hand_on(ctx, &request, refused);
+    }
+    let version = ctx.version();
+    let Ok(body) = encode_body(&request, version) else {
+        return Reply::Close("request cannot be encoded again");
+    };
+    let mut forward = on_behalf(ctx, R::KEY, version, body);
+    hand_on_later::<R>(ctx, async move {
+        let validated =
+            run_blocking(move || dynamic_security::validate(&config, &current, &next, &named));
+        if let Err(message) = validated.await.ok()? {
+            refused.extend(take_refused(&mut request, |kind, name| {
+                if is_one_broker(kind, name) {
+                    Err((ErrorCode::InvalidConfig, message.clone()))
+                } else {
+                    Ok(())
+                }
+            }));
+            forward.body = encode_body(&request, version).ok()?;
+        }
+        Some((forward, refused))
+    })
+}
+
+const fn is_one_broker(kind: i8, name: &str) -> bool {
+    kind == ResourceKind::Broker.to_wire() && !name.is_empty()
+}
+
+/// This broker's security configs after the request, and the keys that the request sets or deletes.
+fn security_changes<R: Alter>(
+    request: &mut R,
+    current: &SecurityConfigs,
+) -> (SecurityConfigs, Vec<String>) {
+    let (mut next, mut named) = (current.clone(), Vec::new());
+    for resource in &*request.resources() {
+        let (kind, name) = R::named(resource);
+        if !is_one_broker(kind, name) {
+            continue;
+        }
+        if R::REPLACES_ALL {
+            named.extend(std::mem::take(&mut next).into_keys());
+        }
+        for (key, value) in
+            R::changes(resource).filter(|(key, _)| dynamic_listener_of(key).is_some())
+        {
+            named.push(key.to_owned());
+            match value {
+                Some(value) => next.insert(key.to_owned(), value.to_owned()),
+                None => next.remove(key),
+            };
+        }
+    }
+    named.sort_unstable();
+    named.dedup();
+    (next, named)
 }
 
 /// Takes out the resources that this broker must not hand on.
@@ -130,7 +217,7 @@ fn check(kind: i8, name: &str, node_id: NodeId) -> Result<(), (ErrorCode, String
         let message = "Log levels are chosen at start, by RUST_LOG".to_owned();
         return Err((ErrorCode::InvalidConfig, message));
     }
-    if kind == ResourceKind::Broker.to_wire() && !name.is_empty() {
+    if is_one_broker(kind, name) {
         check_broker_id(node_id, name, " or empty string,")?;
     }
     Ok(())

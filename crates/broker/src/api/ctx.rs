@@ -73,6 +73,27 @@ impl Ctx<'_> {
         may
     }
 
+    /// Writes an audit line about these resources, now or when the outcome is known.
+    pub(crate) fn auditor(
+        &self,
+        message: &'static str,
+    ) -> impl FnOnce(&dyn std::fmt::Debug) + Send + use<> {
+        let (state, asker, api) = (
+            Arc::clone(self.state),
+            access::Asker::of(self.connection),
+            self.header.api_key,
+        );
+        move |resources| {
+            state.audit.changed(
+                state.clock.monotonic(),
+                asker.named(),
+                api,
+                resources,
+                message,
+            );
+        }
+    }
+
     /// Whether the client may do this with the topic of that name.
     pub(crate) fn may_with_topic(&self, operation: Operation, name: &str) -> bool {
         self.may(operation, ResourceKind::Topic, name)

@@ -59,6 +59,14 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteRecordsRequest) -> Reply {
     if unfinished.is_empty() {
         return ctx.respond(&answer);
     }
+    let cuts = unfinished.iter().map(|one| {
+        format!(
+            "{} before {}",
+            one.partition().topic_partition(),
+            one.before
+        )
+    });
+    ctx.auditor("deleted records")(&cuts.collect::<Vec<_>>());
     let state = Arc::clone(ctx.state);
     let partitions = unfinished.iter().map(Unfinished::partition);
     let deleted: Vec<_> = partitions.map(|it| it.topic_partition().clone()).collect();

@@ -12,7 +12,7 @@ use protocol::ApiKey;
 use rpc::client::ForwardRequest;
 use tracing::{debug, warn};
 
-use super::Ctx;
+use super::{Ctx, resource_names};
 use crate::state::BrokerState;
 
 /// How long an answer is held back for the image.
@@ -59,8 +59,8 @@ pub(super) fn on_behalf(
 ) -> ForwardRequest {
     let changes_something = api_key != ApiKey::ListPartitionReassignments;
     if changes_something && ctx.state.config.access.is_some() {
-        let now = ctx.state.clock.monotonic();
-        ctx.state.audit.asked(now, ctx.connection, api_key);
+        let resources = resource_names::of(&ctx.image(), api_key, api_version, body.clone());
+        ctx.auditor("asked the controller")(&resources.unwrap_or_default());
     }
     ForwardRequest {
         api_key: api_key.to_wire(),

@@ -24,6 +24,7 @@ use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, Uuid};
 
 use super::Ctx;
+use crate::access;
 use crate::groups::Asked;
 use crate::partition::Ticket;
 
@@ -49,6 +50,10 @@ fn ask_with(ctx: &Ctx<'_>, request: &Request, ticket: Ticket) -> Asked {
         client_host: format!("/{}", ctx.connection.peer.ip()).into(),
         version: ctx.version(),
         fresh_id: Uuid::from_bytes(rand::random()),
+        topic_filter: match request {
+            Request::ConsumerHeartbeat(_) => access::topic_filter(ctx.state, ctx.connection),
+            _ => None,
+        },
     };
     ctx.state.groups.ask(&caller, request, ticket)
 }
@@ -134,6 +139,18 @@ fn respond_all<M: Message>(
         }
         finish(answers)
     })
+}
+
+/// Writes the audit line about a group's offsets in these topics, unless there are none.
+fn audit_offsets<'t>(
+    audit: impl FnOnce(&dyn std::fmt::Debug),
+    group: &str,
+    topics: impl Iterator<Item = &'t str>,
+) {
+    let topics: Vec<&str> = topics.collect();
+    if !topics.is_empty() {
+        audit(&format_args!("{{group {group:?}, topics {topics:?}}}"));
+    }
 }
 
 /// Whether groups whose members are assigned by the coordinator are served (KIP-848).

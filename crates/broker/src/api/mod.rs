@@ -35,6 +35,7 @@ mod offset_for_leader_epoch;
 mod partly;
 mod produce;
 mod quotas;
+mod resource_names;
 mod sasl;
 mod scram_users;
 #[cfg(test)]

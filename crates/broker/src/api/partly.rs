@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use net::server::Reply;
 use protocol::{Request, frame};
+use rpc::client::ForwardRequest;
 use security::acl::Guard;
 
 use super::Ctx;
@@ -40,9 +41,22 @@ where
         return Reply::Close("request cannot be encoded again");
     };
     let forward = on_behalf(ctx, R::KEY, version, body);
+    hand_on_later::<R>(ctx, async { Some((forward, refused)) })
+}
+
+/// As [`hand_on`], once `checked` has the request to forward and the results that were decided here. `None` closes the
+/// connection.
+pub(super) fn hand_on_later<R: Partly>(
+    ctx: &Ctx<'_>,
+    checked: impl Future<Output = Option<(ForwardRequest, Vec<R::Result>)>> + Send + 'static,
+) -> Reply
+where
+    R::Response: Send,
+{
     let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
-    let responder = ctx.responder();
+    let (version, responder) = (ctx.version(), ctx.responder());
     Reply::Later(Box::pin(async move {
+        let (forward, refused) = checked.await?;
         let body = ask(&state, forward).await?;
         if refused.is_empty() && state.config.access.is_none() {
             return responder.encode_body(body);

@@ -79,7 +79,10 @@ pub(crate) fn delete(ctx: &Ctx<'_>, body: Bytes) -> Reply {
             may_see(name).then(|| Str::from(&**name))
         };
         let check_name = |name: &str| {
-            let is_missing = image.topic(name).is_none() && may_see(name);
+            if !ctx.may_with_topic(Operation::Describe, name) {
+                return Err(ErrorCode::TopicAuthorizationFailed);
+            }
+            let is_missing = image.topic(name).is_none();
             check(TopicRef::Name(name)).map_err(|denied| match is_missing {
                 true => ErrorCode::UnknownTopicOrPartition,
                 false => denied,

@@ -65,6 +65,7 @@ pub(super) fn of_file(config: &ServerConfig) -> Settings {
         commit_timeout: offsets.offsets_commit_timeout,
         offsets_retention: Duration::from_secs(minutes.saturating_mul(60)),
         offsets_retention_check_interval: offsets.offsets_retention_check_interval,
+        has_authorizer: config.access.is_some(),
         ..Settings::default()
     }
 }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use config::Properties;
 use config::server::{Listener, ServerConfig};
-use net::tls::{Acceptor, Settings};
+use net::tls::{Acceptor, Invalid, Settings};
 use tokio_util::sync::CancellationToken;
 
 use super::logins;
@@ -27,13 +28,17 @@ pub(super) fn read(
     if !listener.protocol.has_tls() {
         return Ok(None);
     }
-    let text = |key: &str| config::tls::text(&config.properties, &listener.name, key);
-    let acceptor = Settings::read(text).and_then(Acceptor::new);
+    let acceptor = settings(&config.properties, listener).and_then(Acceptor::new);
     let acceptor = acceptor.map_err(|source| BrokerError::Certificate {
         listener: listener.name.clone(),
         source,
     })?;
     Ok(Some(Arc::new(acceptor)))
+}
+
+pub(super) fn settings(properties: &Properties, listener: &Listener) -> Result<Settings, Invalid> {
+    let settings = Settings::read(|key| config::tls::text(properties, &listener.name, key))?;
+    Ok(settings.with_sasl(listener.protocol.has_sasl()))
 }
 
 /// Reads changed files again, until `stop`.

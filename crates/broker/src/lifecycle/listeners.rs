@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use config::server::{Endpoint, Listener, ServerConfig};
 use net::server::{Limits, Server, bind, bind_everywhere};
-use net::tls::Acceptor;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -17,6 +16,7 @@ use crate::error::BrokerError;
 use crate::inter_broker::InterBroker;
 use crate::state::BrokerState;
 
+use super::dynamic_security::ListenerSecurity;
 use super::{certificates, connections, logins};
 use crate::background::workers::run_blocking;
 
@@ -29,8 +29,7 @@ pub(crate) struct Bound {
     pub(crate) name: String,
     pub(crate) address: SocketAddr,
     listener: TcpListener,
-    /// For a listener that speaks TLS.
-    tls: Option<Arc<Acceptor>>,
+    security: ListenerSecurity,
 }
 
 /// Binds all of the broker's listeners, and reads their certificates.
@@ -40,14 +39,21 @@ pub(crate) struct Bound {
 pub(crate) async fn bind_all(config: &Arc<ServerConfig>) -> Result<Vec<Bound>, BrokerError> {
     let mut bound = Vec::new();
     for listener in &config.listeners.broker {
-        let (config, one) = (Arc::clone(config), listener.clone());
-        let tls = run_blocking(move || certificates::read(&config, &one)).await??;
-        bound.push(bind_one(listener, tls).await?);
+        let (shared, one) = (Arc::clone(config), listener.clone());
+        let tls = run_blocking(move || certificates::read(&shared, &one)).await??;
+        bound.push(bind_one(listener, ListenerSecurity::new(config, listener, tls)).await?);
     }
     Ok(bound)
 }
 
-async fn bind_one(listener: &Listener, tls: Option<Arc<Acceptor>>) -> Result<Bound, BrokerError> {
+/// Applies the dynamic security configs of the current image, so that no connection is made with those of the file.
+pub(crate) async fn apply_dynamic_security(bound: &mut [Bound], state: &BrokerState) {
+    for one in bound {
+        one.security.catch_up(state).await;
+    }
+}
+
+async fn bind_one(listener: &Listener, security: ListenerSecurity) -> Result<Bound, BrokerError> {
     let failed = |source: std::io::Error| BrokerError::Listen {
         address: format!("{}://{}", listener.name, listener.bind),
         source: Arc::new(source),
@@ -57,7 +63,7 @@ async fn bind_one(listener: &Listener, tls: Option<Arc<Acceptor>>) -> Result<Bou
         name: listener.name.clone(),
         address: socket.local_addr().map_err(failed)?,
         listener: socket,
-        tls,
+        security,
     })
 }
 
@@ -107,9 +113,16 @@ pub(crate) fn serve_all(
             .with_preface(Arc::new(preface));
         state.measured.listeners.add(&name, server.counters());
         if let Some(logins) = state.config.logins.get(&name) {
-            server = server.with_gate(logins::gate(state, &name, logins));
+            let plain_users = Arc::clone(&one.security.plain_users);
+            server = server.with_gate(logins::gate(state, &name, logins, plain_users));
+        } else if let Some(policy) = &state.config.access {
+            server = server.with_impersonation(policy.super_users.clone());
         }
-        if let Some(tls) = one.tls {
+        let tls = one.security.acceptor.clone();
+        if tls.is_some() || state.config.logins.contains_key(&name) {
+            tasks.spawn(one.security.follow(Arc::clone(state), stop.clone()));
+        }
+        if let Some(tls) = tls {
             let shown = Arc::clone(&tls);
             let expiry_ms = move || Some(shown.validity_ms()?.1);
             state.measured.registry.add_certificate(&name, expiry_ms);

@@ -1,4 +1,4 @@
-//! How clients log in where a listener has SASL: the users of PLAIN from the node's file, those of SCRAM and delegation
+//! How clients log in where a listener has SASL: the users of PLAIN from its JAAS line, those of SCRAM and delegation
 //! tokens from the metadata, those of OAUTHBEARER from an identity provider.
 
 use std::collections::{BTreeMap, HashMap};
@@ -23,6 +23,9 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::error::BrokerError;
 use crate::state::BrokerState;
 
+/// A listener's PLAIN users with their passwords.
+pub(super) type PlainUsers = Arc<Mutex<BTreeMap<String, String>>>;
+
 /// Looks at what a listener needs to reach its identity provider. Blocks.
 ///
 /// # Errors
@@ -43,7 +46,12 @@ pub(super) fn check(config: &ServerConfig, listener: &Listener) -> Result<(), Br
 }
 
 /// The gate of the listener of that name.
-pub(super) fn gate(state: &Arc<BrokerState>, listener: &str, logins: &Logins) -> Gate {
+pub(super) fn gate(
+    state: &Arc<BrokerState>,
+    listener: &str,
+    logins: &Logins,
+    passwords: PlainUsers,
+) -> Gate {
     let has_scram = |it: &Mechanism| matches!(it, Mechanism::Scram(_));
     let has_delegations = state.config.tokens.delegation_token_secret_key.is_some()
         && logins.mechanisms.iter().any(has_scram);
@@ -52,7 +60,7 @@ pub(super) fn gate(state: &Arc<BrokerState>, listener: &str, logins: &Logins) ->
         mechanisms: logins.mechanisms.clone(),
         accounts: Arc::new(Users {
             state: Arc::clone(state),
-            passwords: logins.users.clone(),
+            passwords,
             secret: rand::random(),
             token_keys: Mutex::default(),
             issuer: logins
@@ -98,7 +106,7 @@ impl Issuer {
 /// The users of a listener.
 struct Users {
     state: Arc<BrokerState>,
-    passwords: BTreeMap<String, String>,
+    passwords: PlainUsers,
     /// Unknown users get keys that follow from it while the cluster has no users.
     secret: [u8; 32],
     token_keys: Mutex<TokenKeys>,
@@ -153,7 +161,8 @@ impl Users {
 
 impl Accounts for Users {
     fn has_password(&self, user: &str, password: &str) -> bool {
-        let known = self.passwords.get(user);
+        let passwords = self.passwords.lock();
+        let known = passwords.get(user);
         // An unknown user takes as long as a known one.
         let is_same = is_same_secret(known.map_or("", String::as_str), password);
         known.is_some() && is_same

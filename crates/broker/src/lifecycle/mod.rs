@@ -2,6 +2,7 @@
 
 pub(crate) mod certificates;
 pub(crate) mod connections;
+pub(crate) mod dynamic_security;
 pub(crate) mod heartbeat;
 pub(crate) mod listeners;
 mod logins;

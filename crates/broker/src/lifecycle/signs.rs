@@ -9,6 +9,7 @@ use registry::Call;
 use security::Principal;
 use tokio::sync::Notify;
 
+use super::dynamic_security;
 use super::heartbeat::Pulse;
 use super::stage::Stage;
 use crate::access::Asker;
@@ -66,6 +67,16 @@ impl Signs {
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
         Arc::clone(&self.state.image())
+    }
+
+    /// The node's file, with the security configs that were set for this broker at run time.
+    #[must_use]
+    pub fn properties(&self) -> config::Properties {
+        let config = &self.state.config;
+        dynamic_security::properties(
+            config,
+            &dynamic_security::configs(config, &self.state.image()),
+        )
     }
 
     /// What the schema registry replies to this user, in JSON. The caller has checked who the user is. Call it on the

@@ -251,6 +251,7 @@ fn options(
         cluster_id: Some("cluster".to_owned()),
         log_dirs: Arc::new(log_dirs),
         controllers: ControllerClient::new(vec![endpoint], ClientConfig::default()),
+        inter_broker_tls: None,
         dialler: rpc::transport::Dialler::default(),
         clock: clock.clone(),
         metrics: Arc::default(),

@@ -54,6 +54,9 @@ pub(super) trait AdminApi {
     /// to pause afterwards. `None`: the quota does not count.
     const REFUSES_FROM: Option<i16> = None;
 
+    /// Turns all successful results but the first `kept` into `THROTTLING_QUOTA_EXCEEDED`. Needed with `REFUSES_FROM`.
+    fn throttle_after(_version: i16, _response: &mut Self::Response, _kept: usize) {}
+
     /// Decides the request and builds the response.
     fn evaluate(
         image: &MetadataImage,

@@ -6,8 +6,7 @@ use metadata::{Kind, MetadataImage, MetadataRecord};
 use security::quota::Bucket;
 use types::TopicId;
 
-/// What a client may still change. Kafka checks it for each topic, and here each request is carried out as a whole or
-/// not at all. In the long run the rate is the same.
+/// What a client may still change. As in Kafka, the topic that exceeds it is the last one of a request to be changed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Allowance {
     /// What was used.
@@ -26,6 +25,29 @@ impl Allowance {
         self.take(0)
     }
 
+    /// Counts the records topic by topic, and drops those after the topic that exceeds the quota. Returns how many topics
+    /// are kept, if any was dropped.
+    pub(super) fn take_by_topic(
+        &mut self,
+        image: &MetadataImage,
+        records: &mut Vec<MetadataRecord>,
+    ) -> Option<usize> {
+        let (mut current, mut topic_count) = (None, 0);
+        let first_dropped = records.iter().position(|record| {
+            if let Some(topic) = topic_id(record).filter(|topic| current != Some(*topic)) {
+                if !self.pause().is_zero() {
+                    return true;
+                }
+                current = Some(topic);
+                topic_count += 1;
+            }
+            self.take(mutations(image, std::slice::from_ref(record)));
+            false
+        })?;
+        records.truncate(first_dropped);
+        Some(topic_count)
+    }
+
     /// Counts partitions. Returns how long the client has to pause.
     pub(super) fn take(&mut self, count: usize) -> Duration {
         #[expect(
@@ -35,6 +57,15 @@ impl Allowance {
         let used = count as f64;
         self.bucket
             .take(self.now, used, self.limit, self.saved_seconds)
+    }
+}
+
+fn topic_id(record: &MetadataRecord) -> Option<&[u8]> {
+    match &record.kind {
+        Some(Kind::Topic(topic)) => Some(&topic.topic_id),
+        Some(Kind::Partition(partition)) => Some(&partition.topic_id),
+        Some(Kind::RemoveTopic(removed)) => Some(&removed.topic_id),
+        _ => None,
     }
 }
 

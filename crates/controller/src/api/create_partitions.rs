@@ -20,6 +20,16 @@ impl AdminApi for Api {
         Some(request.timeout_ms)
     }
 
+    fn throttle_after(_version: i16, response: &mut Self::Response, kept: usize) {
+        let results = response.results.iter_mut();
+        for result in results
+            .filter(|result| result.error_code == ErrorCode::None.to_wire())
+            .skip(kept)
+        {
+            result.error_code = ErrorCode::ThrottlingQuotaExceeded.to_wire();
+        }
+    }
+
     fn evaluate(
         image: &MetadataImage,
         context: &RequestContext<'_>,

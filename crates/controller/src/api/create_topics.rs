@@ -26,6 +26,17 @@ impl AdminApi for Api {
         Some(request.timeout_ms)
     }
 
+    fn throttle_after(version: i16, response: &mut Self::Response, kept: usize) {
+        let results = response.topics.iter_mut();
+        for result in results
+            .filter(|result| result.error_code == ErrorCode::None.to_wire())
+            .skip(kept)
+        {
+            *result = nothing(version, result.name.clone());
+            result.error_code = ErrorCode::ThrottlingQuotaExceeded.to_wire();
+        }
+    }
+
     fn evaluate(
         image: &MetadataImage,
         context: &RequestContext<'_>,

@@ -178,9 +178,11 @@ fn run<A: AdminApi>(
         decision = refuse(ErrorCode::PolicyViolation);
     }
     if let Some(allowance) = &mut allowance {
-        let owed = allowance.take(allowance::mutations(image, &decision.records));
         if !is_strict {
-            pause = owed;
+            pause = allowance.take(allowance::mutations(image, &decision.records));
+        } else if let Some(kept) = allowance.take_by_topic(image, &mut decision.records) {
+            A::throttle_after(version, &mut decision.response, kept);
+            pause = allowance.pause();
         }
         decision.response.set_pause(pause);
     }

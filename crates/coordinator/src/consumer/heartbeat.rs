@@ -94,7 +94,23 @@ pub(crate) fn decide(
         return Err(Refusal::no_group(call.id));
     };
     let id = call.id;
-    Work { id, group, env }.member_said(&place, &before, news, request)
+    let mut work = Work { id, group, env };
+    if let Some((expression, filter)) = news
+        .as_ref()
+        .unwrap_or(&before)
+        .regex()
+        .zip(call.caller.topic_filter.clone())
+    {
+        let former = work
+            .group
+            .remembered
+            .filters
+            .insert(Arc::clone(expression), filter);
+        if former.is_none() && work.group.matched.contains_key(expression) {
+            work.match_soon();
+        }
+    }
+    work.member_said(&place, &before, news, request)
 }
 
 impl Work<'_, '_> {

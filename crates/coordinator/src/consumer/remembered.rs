@@ -1,5 +1,5 @@
 //! What a group has worked out from the cluster's topics, kept so that it is worked out again only as far as they have
-//! changed. It is in no record, and changes no decision.
+//! changed. It is in no record. Only the filters change decisions, and the next heartbeats restore them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -8,6 +8,7 @@ use std::sync::Arc;
 use metadata::{MetadataImage, TopicNames};
 
 use super::{hash, regex};
+use crate::env::TopicFilter;
 
 /// See the module's documentation.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +17,8 @@ pub(crate) struct Remembered {
     hashed: Option<(u64, i64)>,
     /// For each expression, the names that it was matched against, and those that matched.
     matched: BTreeMap<Arc<str>, (TopicNames, BTreeSet<Arc<str>>)>,
+    /// For each expression, the filter of its last subscriber to send a heartbeat, as in Kafka.
+    pub(crate) filters: BTreeMap<Arc<str>, Arc<dyn TopicFilter>>,
 }
 
 /// Groups are equal whatever they remember.
@@ -63,6 +66,7 @@ impl Remembered {
     /// No member subscribes the expression any more.
     pub(crate) fn forget(&mut self, expression: &str) {
         self.matched.remove(expression);
+        self.filters.remove(expression);
     }
 }
 

@@ -111,15 +111,25 @@ impl Work<'_, '_> {
     /// Matches an expression against all topics and writes what it found, if it is new. Returns about how
     /// many bytes that took.
     pub(crate) fn match_topics(&mut self, expression: &Arc<str>) -> usize {
-        let topics = self.group.remembered.matching(expression, self.env.image);
-        let known = self.group.matched.get(expression);
-        if known.is_some_and(|known| known.topics == *topics) {
+        let (image, known) = (self.env.image, self.group.matched.get(expression));
+        let filter = self.group.remembered.filters.get(expression).cloned();
+        let is_visible = |topic: &&Arc<str>| match &filter {
+            Some(filter) => filter.may_describe(image, topic),
+            // After a load, no topic is added before a subscriber's heartbeat has brought its filter.
+            None => {
+                !self.env.settings.has_authorizer
+                    || known.is_some_and(|known| known.topics.contains(*topic))
+            }
+        };
+        let matching = self.group.remembered.matching(expression, image).iter();
+        let topics: Vec<&Arc<str>> = matching.filter(is_visible).collect();
+        if known.is_some_and(|known| known.topics.iter().eq(topics.iter().copied())) {
             return 0;
         }
         let names = topics.iter().map(|topic| topic.len());
         let bytes = names.sum::<usize>() + expression.len();
         let value = ConsumerGroupRegularExpressionValue {
-            topics: topics.iter().map(word).collect(),
+            topics: topics.into_iter().map(word).collect(),
             version: self.env.image.offset(),
             timestamp: self.env.now.wall_ms,
         };

@@ -166,6 +166,7 @@ impl Partition {
             client_host: "/h".into(),
             version: 8,
             fresh_id: Uuid::ZERO,
+            topic_filter: None,
         };
         let records = self.at(|shard, at, _| shard.handle(at, &caller, token, request));
         if records.is_empty() {

@@ -219,6 +219,7 @@ impl Scene {
             client_host: "/h".into(),
             version: 1,
             fresh_id: Uuid::ONE,
+            topic_filter: None,
         };
         self.visit(|shard, log, at| shard.ask(log, at, &caller, request, client))
     }

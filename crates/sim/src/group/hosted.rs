@@ -304,6 +304,7 @@ impl World {
             client_host: "/client".into(),
             version: question.version,
             fresh_id: self.uuid(),
+            topic_filter: None,
         };
         let waiting = Client {
             id: client,

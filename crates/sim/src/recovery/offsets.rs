@@ -95,6 +95,7 @@ impl RecoveryCluster<'_> {
             client_host: "/client".into(),
             version: 9,
             fresh_id: Uuid::ZERO,
+            topic_filter: None,
         };
         let token = Token(self.tick().unsigned_abs());
         let responses = self.step_shard(self.coordinator()?, |shard, at| {

@@ -47,6 +47,7 @@ impl World {
                 client_host: "/127.0.0.1".into(),
                 version: 1,
                 fresh_id: Uuid::from_bytes([6; 16]),
+                topic_filter: None,
             },
             log_end_offset: 0,
             tokens: 0,

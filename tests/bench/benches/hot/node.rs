@@ -148,6 +148,7 @@ async fn start(dir: &Path, metrics: &Arc<Registry>) -> (Broker, Controller, TcpS
         cluster_id: Some(CLUSTER_ID.to_owned()),
         log_dirs: Arc::new(LogDirs::open(dirs, deps).expect("an empty folder")),
         controllers: ControllerClient::new(vec![endpoint], ClientConfig::default()),
+        inter_broker_tls: None,
         dialler: Dialler::default(),
         clock,
         metrics: Arc::clone(metrics),

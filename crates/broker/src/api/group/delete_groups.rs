@@ -5,6 +5,7 @@ use net::server::Reply;
 use protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
+use types::ErrorCode;
 
 use super::respond_all;
 use crate::api::Ctx;
@@ -12,7 +13,16 @@ use crate::api::Ctx;
 pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteGroupsRequest) -> Reply {
     let names = request.groups_names;
     let requests: Vec<Request> = names.iter().cloned().map(Request::Delete).collect();
+    let audit = ctx.auditor("deleted groups");
     respond_all(ctx, requests.into_iter(), move |answers| {
+        let deleted = names
+            .iter()
+            .zip(&answers)
+            .filter(|(_, answer)| matches!(answer, Answer::Delete(ErrorCode::None)));
+        let deleted: Vec<&str> = deleted.map(|(name, _)| &**name).collect();
+        if !deleted.is_empty() {
+            audit(&deleted);
+        }
         DeleteGroupsResponse {
             results: names
                 .into_iter()

@@ -4,6 +4,7 @@
 //! id: it keeps names, and ids tell a topic from another one that had its name before.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use coordinator::{Answer, Request};
 use metadata::{MetadataImage, TopicImage};
@@ -15,7 +16,8 @@ use protocol::messages::offset_commit::{
 use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, TopicId};
 
-use super::{respond, text};
+use super::{audit_offsets, respond, text};
+use crate::access::Asker;
 use crate::api::Ctx;
 use crate::api::lookup::TopicRef;
 
@@ -30,14 +32,51 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
             ..OffsetCommitResponse::default()
         });
     }
+    let is_of_member = request.generation_id_or_member_epoch >= 0;
+    let audit = (!is_of_member).then(|| non_member_auditor(ctx, &request));
     respond(
         ctx,
         &Request::OffsetCommit(request),
         move |answer| match answer {
-            Answer::OffsetCommit(response) => Some(merged(response, unknown)),
+            Answer::OffsetCommit(response) => {
+                if let Some(audit) = audit {
+                    audit(&response);
+                }
+                Some(merged(response, unknown))
+            }
             _ => None,
         },
     )
+}
+
+/// Logs a successful commit from outside the group, which is how tools reset offsets.
+fn non_member_auditor(
+    ctx: &Ctx<'_>,
+    request: &OffsetCommitRequest,
+) -> impl FnOnce(&OffsetCommitResponse) + Send + use<> {
+    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (audit, group) = (
+        ctx.auditor("committed offsets as a non-member"),
+        request.group_id.clone(),
+    );
+    let client_id = ctx.client_id().to_owned();
+    // Responses of newer versions have no names.
+    let topics: Vec<_> = request
+        .topics
+        .iter()
+        .map(|topic| topic.name.clone())
+        .collect();
+    move |response| {
+        let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+        if partitions.any(|partition| partition.error_code == ErrorCode::None.to_wire())
+            && state.audit.is_new_committer(
+                state.clock.monotonic(),
+                (asker.named(), &client_id, &group, &topics),
+            )
+        {
+            audit_offsets(audit, &group, topics.iter().map(|topic| &**topic));
+        }
+    }
 }
 
 /// Takes out of the request what the group need not be asked about, and returns the answers to it.

@@ -11,7 +11,7 @@ use protocol::messages::offset_delete::{
 use security::acl::Operation;
 use types::ErrorCode;
 
-use super::respond;
+use super::{audit_offsets, respond};
 use crate::api::Ctx;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetDeleteRequest) -> Reply {
@@ -43,11 +43,22 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetDeleteRequest) -> Reply {
         }
     }
     request.topics.retain(|topic| !topic.partitions.is_empty());
+    let (audit, group) = (ctx.auditor("deleted offsets"), request.group_id.clone());
     respond(
         ctx,
         &Request::OffsetDelete(request),
         move |answer| match answer {
-            Answer::OffsetDelete(response) => Some(merged(response, unknown)),
+            Answer::OffsetDelete(response) => {
+                let topics = response.topics.iter();
+                let changed = topics.filter(|topic| {
+                    topic
+                        .partitions
+                        .iter()
+                        .any(|partition| partition.error_code == ErrorCode::None.to_wire())
+                });
+                audit_offsets(audit, &group, changed.map(|topic| &*topic.name));
+                Some(merged(response, unknown))
+            }
             _ => None,
         },
     )

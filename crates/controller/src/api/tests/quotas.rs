@@ -179,3 +179,65 @@ fn a_client_without_an_allowance_changes_nothing_and_older_ones_pause() {
     let response: DeleteTopicsResponse = decode_body(deleted.response, 4).expect("a good answer");
     assert_eq!(response.throttle_time_ms, 5000);
 }
+
+#[test]
+fn the_topic_that_exceeds_the_quota_is_the_last_one_of_its_request() {
+    let mut cluster = Cluster::of(1);
+    let now = Duration::from_secs(5);
+    let fresh = Some(Allowance {
+        bucket: Bucket::new(now, 2.0, 5.0),
+        limit: 2.0,
+        saved_seconds: 5.0,
+        now,
+    });
+    let (exceeded, invalid) = (
+        ErrorCode::ThrottlingQuotaExceeded.to_wire(),
+        ErrorCode::InvalidTopicException.to_wire(),
+    );
+    let topics = ["a", "?", "b", "c", "d"].map(|name| CreatableTopic {
+        name: name.into(),
+        num_partitions: 6,
+        replication_factor: 1,
+        ..CreatableTopic::default()
+    });
+    let create = CreateTopicsRequest {
+        topics: topics.to_vec(),
+        timeout_ms: 1000,
+        validate_only: false,
+    };
+    let created = cluster.evaluate_with(7, &create, fresh);
+    let response: CreateTopicsResponse = decode_body(created.response, 7).unwrap();
+    let codes: Vec<i16> = response
+        .topics
+        .iter()
+        .map(|topic| topic.error_code)
+        .collect();
+    assert_eq!(
+        (codes, response.throttle_time_ms),
+        (vec![0, invalid, 0, exceeded, exceeded], 1000)
+    );
+    cluster.commit(&created.records);
+    assert_eq!(
+        ["a", "b", "c"].map(|name| cluster
+            .image
+            .topic(name)
+            .map(metadata::TopicImage::partition_count)),
+        [Some(6), Some(6), None]
+    );
+
+    let rest = cluster.evaluate_with(7, &create, None);
+    cluster.commit(&rest.records);
+    let delete = DeleteTopicsRequest {
+        topic_names: ["d", "c", "b"].map(Into::into).to_vec(),
+        timeout_ms: 1000,
+        ..DeleteTopicsRequest::default()
+    };
+    let deleted = cluster.evaluate_with(5, &delete, fresh);
+    let response: DeleteTopicsResponse = decode_body(deleted.response, 5).unwrap();
+    let codes: Vec<i16> = response
+        .responses
+        .iter()
+        .map(|topic| topic.error_code)
+        .collect();
+    assert_eq!((codes, deleted.records.len()), (vec![0, 0, exceeded], 2));
+}

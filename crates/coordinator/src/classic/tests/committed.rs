@@ -29,6 +29,7 @@ fn assignments_leave_when_the_record_that_holds_them_is_committed() {
         client_host: "/10.0.0.1".into(),
         version: 3,
         fresh_id: Uuid::ONE,
+        topic_filter: None,
     };
     let mut shard = Shard::loading();
     shard.on_loaded(&at(0), 0, 0);

@@ -62,6 +62,7 @@ impl Room {
             client_host: "/10.0.0.1".into(),
             version,
             fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
+            topic_filter: None,
         };
         let id = Arc::clone(&self.id);
         let came = self.step(|slot, env| {

@@ -30,6 +30,7 @@ pub(super) struct Room {
     pub(super) image: MetadataImage,
     /// Everything that was ever written.
     pub(super) log: Vec<Record>,
+    pub(super) topic_filter: Option<Arc<dyn crate::TopicFilter>>,
     timers: Timers,
     asked: u64,
     answers: Vec<(Token, Answer)>,
@@ -121,6 +122,7 @@ impl Room {
             now: Duration::ZERO,
             image: MetadataImage::empty(),
             log: Vec::new(),
+            topic_filter: None,
             timers: Timers::default(),
             asked: 0,
             answers: Vec::new(),
@@ -196,6 +198,7 @@ impl Room {
             client_host: "/10.0.0.1".into(),
             version,
             fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
+            topic_filter: self.topic_filter.clone(),
         };
         let id = Arc::clone(&self.id);
         self.step(|slot, env| {

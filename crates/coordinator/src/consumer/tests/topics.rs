@@ -122,6 +122,31 @@ fn an_expression_that_matches_nothing_yet_changes_nothing() {
 }
 
 #[test]
+fn a_pattern_leaves_out_topics_that_its_subscriber_may_not_describe() {
+    #[derive(Debug)]
+    struct NoSecrets;
+    impl crate::TopicFilter for NoSecrets {
+        fn may_describe(&self, _image: &metadata::MetadataImage, topic: &str) -> bool {
+            !topic.contains("secret")
+        }
+    }
+    let mut room = Room::with(&[("foo1", 1), ("foosecret", 1)]);
+    room.settings.has_authorizer = true;
+    room.topic_filter = Some(std::sync::Arc::new(NoSecrets));
+    assert_eq!(room.tell(&matching("a", "foo.*")), "epoch 2 foo1:0");
+    room.fail_over();
+    room.create("foo2", 1);
+    room.pass(11_000);
+    assert_eq!(
+        room.tell(&beat("a", 2)),
+        "epoch 2",
+        "the new coordinator has no filter yet"
+    );
+    room.pass(11_000);
+    assert_eq!(room.tell(&beat("a", 2)), "epoch 3 foo1:0 foo2:0");
+}
+
+#[test]
 fn names_and_expressions_add_up() {
     let mut room = Room::with(&[("foo1", 1), ("bar", 1)]);
     let both = ConsumerGroupHeartbeatRequest {

@@ -154,6 +154,7 @@ impl World {
             client_host: "/10.0.0.1".into(),
             version,
             fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
+            topic_filter: None,
         };
         let at = surroundings(self.now, &self.image, &self.settings);
         let records = self.shard.handle(&at, &caller, token, request);
