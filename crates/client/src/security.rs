@@ -3,12 +3,24 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use net::login::Account;
 use net::tls::{Connector, Settings};
+use security::sasl::Mechanism;
 
 use crate::login::{Login, Proof};
 use crate::{Address, Error, Result, SettingError};
 
 const PROTOCOL: &str = "security.protocol";
+const VERIFICATION: &str = "enable.ssl.certificate.verification";
+
+/// librdkafka's keys, each with the Java key that means the same.
+const LIBRDKAFKA_KEYS: [(&str, &str); 5] = [
+    ("ssl.ca.location", "ssl.truststore.location"),
+    ("ssl.ca.pem", "ssl.truststore.certificates"),
+    ("ssl.certificate.location", "ssl.keystore.location"),
+    ("ssl.certificate.pem", "ssl.keystore.certificate.chain"),
+    ("ssl.key.pem", "ssl.keystore.key"),
+];
 
 /// `security.protocol`, and the `ssl.*` and `sasl.*` keys of a client. By default connections are not encrypted, and
 /// there is no login.
@@ -55,6 +67,8 @@ pub struct Security {
     is_encrypted: bool,
     has_login: bool,
     login: Login,
+    /// Replaces `login`.
+    account: Option<Account>,
     values: BTreeMap<String, String>,
 }
 
@@ -92,6 +106,7 @@ impl Access {
 impl Security {
     /// The keys that [`Security::set`] knows.
     pub const KEYS: &[&str] = &[
+        VERIFICATION,
         PROTOCOL,
         "sasl.jaas.config",
         "sasl.mechanism",
@@ -104,9 +119,16 @@ impl Security {
         "sasl.oauthbearer.token.endpoint.url",
         "sasl.password",
         "sasl.username",
+        "ssl.ca.location",
+        "ssl.ca.pem",
+        "ssl.certificate.location",
+        "ssl.certificate.pem",
+        "ssl.cipher.suites",
         "ssl.enabled.protocols",
         "ssl.endpoint.identification.algorithm",
+        "ssl.key.location",
         "ssl.key.password",
+        "ssl.key.pem",
         "ssl.keystore.certificate.chain",
         "ssl.keystore.key",
         "ssl.keystore.location",
@@ -140,11 +162,42 @@ impl Security {
         } else if self.login.set(key, value) {
             // It was one of its keys.
         } else if Self::KEYS.contains(&key) {
-            self.values.insert(key.to_owned(), value.to_owned());
+            let alias = LIBRDKAFKA_KEYS.iter().find(|(alias, _)| *alias == key);
+            let value = match (key, value.trim()) {
+                // librdkafka's words for the system's issuers, and for no check of the host name.
+                ("ssl.ca.location", "probe")
+                | ("ssl.endpoint.identification.algorithm", "none") => "",
+                _ => value,
+            };
+            self.values.insert(
+                alias.map_or(key, |(_, java)| java).to_owned(),
+                value.to_owned(),
+            );
         } else {
             return Err(SettingError::UnknownKey(key.to_owned()));
         }
         Ok(())
+    }
+
+    /// Logs in with this OAUTHBEARER token, whatever the `sasl.*` keys say. The token is never renewed.
+    pub fn set_bearer_token(&mut self, token: &str) {
+        self.set_account(Mechanism::OAuthBearer, "", token);
+    }
+
+    /// Acts as this user, through SASL EXTERNAL on an SSL listener. Only Raudal's brokers allow that, and only if the
+    /// client's certificate names a super user.
+    pub fn impersonate(&mut self, user: &str) {
+        self.set_account(Mechanism::External, user, "");
+    }
+
+    fn set_account(&mut self, mechanism: Mechanism, user: &str, password: &str) {
+        let (user, password) = (user.to_owned(), password.to_owned());
+        self.account = Some(Account {
+            mechanism,
+            user,
+            password,
+            is_delegation: false,
+        });
     }
 
     /// Whether connections are encrypted.
@@ -167,7 +220,10 @@ impl Security {
 
     /// Reads what connections need: the certificates, and who logs in.
     pub(crate) async fn access(&self) -> Result<Access> {
-        let proof = self.has_login.then(|| self.login.proof()).transpose();
+        let proof = match &self.account {
+            Some(account) => Ok(Some(Proof::Password(account.clone()))),
+            None => self.has_login.then(|| self.login.proof()).transpose(),
+        };
         Ok(Access {
             proof: proof.map_err(|reason| Error::InvalidConfig { reason })?,
             tls: self.connector().await?,
@@ -186,12 +242,22 @@ impl Security {
         if !self.is_encrypted {
             return Ok(None);
         }
+        let invalid = |reason: String| Error::InvalidConfig { reason };
+        let verifies = |text: &String| {
+            ["true", "t", "1"]
+                .iter()
+                .any(|yes| text.trim().eq_ignore_ascii_case(yes))
+        };
+        if !self.values.get(VERIFICATION).is_none_or(verifies) {
+            return Err(invalid(format!(
+                "{VERIFICATION} cannot be switched off: set ssl.ca.location to the broker's certificate or to its issuer's"
+            )));
+        }
         let values = self.values.clone();
         let reading = tokio::task::spawn_blocking(move || {
             let settings = Settings::read(|key| values.get(key).map(String::as_str))?;
             Connector::new(&settings)
         });
-        let invalid = |reason: String| Error::InvalidConfig { reason };
         let read = reading.await.map_err(|error| invalid(error.to_string()))?;
         read.map(Some).map_err(|error| invalid(error.to_string()))
     }

@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use config::sasl::InitialScramUser;
+use config::server::ServerConfig;
 use controller::FirstUser;
 use metadata::MetadataImage;
 use security::sasl::Mechanism;
-use security::sasl::scram::Credential;
+use security::sasl::scram::{Credential, ITERATIONS_MIN, salt};
 use storage::disk::{Disk as _, RealDisk};
 use tokio::task::spawn_blocking;
 use tracing::warn;
@@ -71,6 +73,30 @@ pub(crate) fn read(metadata_path: &Path) -> Result<Vec<FirstUser>, Failure> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(failure(error.to_string())),
     }
+}
+
+/// The users that the node was formatted with, and those of its configuration that they lack.
+pub(crate) fn with_configured(formatted: &[FirstUser], config: &ServerConfig) -> Vec<FirstUser> {
+    let is_new = |user: &&InitialScramUser| {
+        !formatted
+            .iter()
+            .any(|known| known.name == user.name && known.hash == user.hash)
+    };
+    let configured = config
+        .initial_scram_users
+        .iter()
+        .filter(is_new)
+        .map(|user| FirstUser {
+            name: user.name.clone(),
+            hash: user.hash,
+            credential: Credential::new(
+                user.hash,
+                &user.password,
+                salt(&rand::random::<[u8; 32]>()),
+                ITERATIONS_MIN,
+            ),
+        });
+    formatted.iter().cloned().chain(configured).collect()
 }
 
 /// Removes the file of a cluster that is founded, as this image shows.

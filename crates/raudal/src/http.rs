@@ -240,6 +240,13 @@ impl web::Node for Shown {
         entrances.collect()
     }
 
+    fn properties(&self) -> config::Properties {
+        self.signs().map_or_else(
+            || self.config.properties.clone(),
+            |signs| signs.properties(),
+        )
+    }
+
     fn acls(&self) -> Option<Acls> {
         Some(self.signs()?.image().acls().clone())
     }

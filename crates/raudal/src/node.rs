@@ -222,6 +222,7 @@ impl Node {
             log_dirs: node.directories.log_dirs(),
             controllers: node.quorum.client(),
             dialler: node.diallers.to_brokers.clone(),
+            inter_broker_tls: node.diallers.inter_broker_tls.clone(),
             clock,
             metrics,
         };

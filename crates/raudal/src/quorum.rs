@@ -88,7 +88,7 @@ impl Quorum {
             directory_id: voter.directory_id,
             initial_voters: voter.initial_voters,
             joins_restored: voter.joins_restored,
-            first_users: voter.first_users.clone(),
+            first_users: first_users::with_configured(&voter.first_users, config),
             in_process: incoming,
             listeners: Vec::new(),
             dialler: dialler.clone(),

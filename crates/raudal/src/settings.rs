@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
-use config::server::{Problems, ServerConfig, Surroundings};
-use config::{Properties, providers};
+use config::server::{Problem, Problems, ServerConfig, Surroundings};
+use config::{Properties, jaas_file, providers};
 
 use crate::between_nodes;
 use crate::failure::Failure;
 use crate::outside::{self, Machine};
 
 /// Reads and checks the configuration. A later source overrides an earlier one: file, `KAFKA_*` variables,
-/// `--override`. Placeholders are replaced last.
+/// `--override`. Then placeholders are replaced, and listeners without users get those of a JAAS file or of a container's
+/// variables.
 pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerConfig, Failure> {
     let mut properties = match file {
         Some(path) => read(path)?,
@@ -30,12 +31,26 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
     }
     let wrong = |problems: Problems| Failure::Config(problems.to_string());
     notes.extend(providers::resolve(&mut properties, &Machine).map_err(wrong)?);
+    let wrong_one = |problem: Problem| wrong(problem.into());
+    jaas_file::apply_to_server(&mut properties, &Machine).map_err(wrong_one)?;
+    let explicit = properties.clone();
+    let scram_users = properties.set_image_logins(&Machine).map_err(wrong_one)?;
+    // `--override` goes before the variables of images, too.
+    for (key, _) in overrides.iter().filter_map(|text| text.split_once('=')) {
+        if let Some(value) = explicit
+            .get(key.trim())
+            .filter(|value| properties.get(key.trim()) != Some(value))
+        {
+            properties.set(key.trim(), value);
+        }
+    }
     let surroundings = Surroundings {
         host_name: host_name(),
         has_file: file.is_some(),
     };
     let mut config = ServerConfig::new(properties, &surroundings).map_err(wrong)?;
     config.warnings.extend(notes);
+    config.initial_scram_users = scram_users;
     Ok(config)
 }
 

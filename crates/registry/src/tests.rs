@@ -222,6 +222,20 @@ fn contexts_have_ids_of_their_own_and_a_guid_is_the_same_in_all() {
         .map(|(name, it)| bench.register(name, avro(it)));
     assert_eq!(ids, [1, 1, 2]);
     assert_eq!(bench.get("GET /contexts"), json!([".", ".eu"]));
+    let caller = security::acl::Caller {
+        acls: &security::acl::Acls::default(),
+        policy: &security::acl::Policy::default(),
+        principal: &security::Principal::user("ana"),
+        host: [127, 0, 0, 1].into(),
+    };
+    let hidden = decide(
+        &bench.state,
+        &Call::new("GET", &["contexts"]),
+        Guard::of(caller),
+    )
+    .reply
+    .body;
+    assert_eq!(hidden, json!(["."]));
     assert_eq!(
         bench.get("GET /contexts/.eu/subjects"),
         json!([":.eu:s", ":.eu:t"])

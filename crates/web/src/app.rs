@@ -5,6 +5,7 @@ use std::sync::Arc;
 use config::server::ServerConfig;
 use types::{Clock, NodeId};
 
+use crate::credentials::LoginMethod;
 use crate::door::Door;
 use crate::peer::Peer;
 use crate::way::Way;
@@ -69,14 +70,16 @@ impl App {
         &*self.inner.node
     }
 
-    /// How users come into the cluster from here.
-    pub(crate) fn way(&self) -> Way {
-        Way::of(self.config(), self.node().entrances())
+    /// How users come into the cluster from here, with such credentials or without any.
+    pub(crate) fn way(&self, method: Option<LoginMethod>) -> Way {
+        Way::of(self.config(), self.node().entrances(), method, || {
+            self.node().properties()
+        })
     }
 
     /// The same for a user at this address.
-    pub(crate) fn way_from(&self, peer: Peer) -> Way {
-        self.way().narrowed(peer, self.config())
+    pub(crate) fn way_from(&self, peer: &Peer, method: Option<LoginMethod>) -> Way {
+        self.way(method).narrowed(peer, self.config())
     }
 
     /// Says why brokers could not be asked: most often because this one does not serve.

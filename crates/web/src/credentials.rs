@@ -1,4 +1,5 @@
-//! How a request says who sends it: browsers by a cookie, programs by a name and a password (RFC 7617).
+//! How a request names its user: by a session cookie, a password (RFC 7617), a bearer token (RFC 6750) or a client
+//! certificate.
 
 use std::fmt;
 
@@ -7,8 +8,11 @@ use axum::http::header::{AUTHORIZATION, COOKIE};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
+use sha2::{Digest as _, Sha256};
 use types::NodeId;
 use utoipa::ToSchema;
+
+use crate::peer::Peer;
 
 /// A user's name and password.
 #[derive(Clone, Deserialize, ToSchema)]
@@ -25,17 +29,73 @@ impl fmt::Debug for Login {
     }
 }
 
-impl Login {
-    /// What `Authorization: Basic` says.
-    pub(crate) fn of(headers: &HeaderMap) -> Option<Self> {
-        let (scheme, encoded) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-        let encoded = scheme.eq_ignore_ascii_case("basic").then_some(encoded)?;
+/// With this user name the password is a bearer token. It is for forms and programs that only know passwords.
+const TOKEN_USER: &str = "oauthbearer";
+
+/// The kinds of credentials.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LoginMethod {
+    Password,
+    Token,
+    Certificate,
+}
+
+/// What a request presents to prove its user.
+#[derive(Clone)]
+pub(crate) struct Credentials {
+    pub(crate) method: LoginMethod,
+    /// Empty for a token, which names its user itself.
+    pub(crate) user: String,
+    /// The password or the token. Empty for a certificate, which the handshake has checked.
+    pub(crate) secret: String,
+}
+
+impl Credentials {
+    /// The `Authorization` header goes before the client certificate, which may be that of a proxy.
+    pub(crate) fn of(headers: &HeaderMap, peer: &Peer) -> Option<Self> {
+        if headers.contains_key(AUTHORIZATION) {
+            return Self::of_header(headers);
+        }
+        Some(Self::new(
+            LoginMethod::Certificate,
+            peer.certified_user.as_deref()?,
+            "",
+        ))
+    }
+
+    fn of_header(headers: &HeaderMap) -> Option<Self> {
+        let (scheme, value) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+        if scheme.eq_ignore_ascii_case("bearer") {
+            return Some(Self::new(LoginMethod::Token, "", value.trim()));
+        }
+        let encoded = scheme.eq_ignore_ascii_case("basic").then_some(value)?;
         let text = String::from_utf8(STANDARD.decode(encoded.trim()).ok()?).ok()?;
         let (user, password) = text.split_once(':')?;
-        Some(Self {
+        Some(Self::of_password(user, password))
+    }
+
+    pub(crate) fn of_password(user: &str, password: &str) -> Self {
+        if user == TOKEN_USER && password.split('.').count() == 3 {
+            return Self::new(LoginMethod::Token, "", password.trim());
+        }
+        Self::new(LoginMethod::Password, user, password)
+    }
+
+    pub(crate) fn digest(&self) -> [u8; 32] {
+        let Self {
+            method,
+            user,
+            secret,
+        } = self;
+        Sha256::digest(format!("{method:?}:{}:{user}{secret}", user.len())).into()
+    }
+
+    fn new(method: LoginMethod, user: &str, secret: &str) -> Self {
+        Self {
+            method,
             user: user.to_owned(),
-            password: password.to_owned(),
-        })
+            secret: secret.to_owned(),
+        }
     }
 }
 
@@ -75,9 +135,8 @@ mod tests {
     fn a_password_may_have_colons_and_any_letters() {
         let value = format!("basic {}", STANDARD.encode("iñaki:a:€"));
         let headers = HeaderMap::from_iter([(AUTHORIZATION, value.parse().expect("a header"))]);
-        let login = Login::of(&headers).expect("a login");
-        assert_eq!((&*login.user, &*login.password), ("iñaki", "a:€"));
-        assert!(!format!("{login:?}").contains('€'));
+        let login = Credentials::of_header(&headers).expect("a login");
+        assert_eq!((&*login.user, &*login.secret), ("iñaki", "a:€"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Lets users in: checks their passwords by logging in at a broker, and keeps the connections that act for them.
+//! Lets users in: checks their credentials by logging in at a broker, and keeps the connections that act for them.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 use tracing::info;
 
-use crate::attempts::{Failures, WINDOW};
-use crate::credentials::Login;
+use crate::attempts::{FailedLogins, WINDOW};
+use crate::credentials::{Credentials, LoginMethod};
 use crate::peer::Peer;
 use crate::visit::Visit;
 use crate::way::Way;
-use crate::{ApiError, App, Result};
+use crate::{ApiError, App, Readiness, Result};
 
 /// Each has a connection to every broker. A further one ends the one that was unused for longest.
 const VISITS_MAX: usize = 100;
@@ -34,7 +34,7 @@ const CHECK_EVERY: Duration = Duration::from_mins(1);
 pub(crate) struct Door {
     /// Never held across an await, like the other lock.
     inside: Arc<Mutex<Inside>>,
-    failures: Mutex<Failures>,
+    failures: Mutex<FailedLogins>,
     /// One login at a time, so that many guesses at once gain nothing.
     turn: Arc<Semaphore>,
 }
@@ -61,17 +61,12 @@ struct Inside {
 enum Key {
     Anonymous,
     Token([u8; 32]),
-    Password([u8; 32]),
+    Credentials([u8; 32]),
 }
 
 impl Key {
     fn token(token: &str) -> Self {
         Self::Token(Sha256::digest(token).into())
-    }
-
-    fn password(login: &Login) -> Self {
-        // The names that `Authorization: Basic` carries have no colon.
-        Self::Password(Sha256::digest(format!("{}:{}", login.user, login.password)).into())
     }
 }
 
@@ -81,11 +76,15 @@ struct Entry {
     began: Instant,
     used: Instant,
     checked: Instant,
+    /// When the user's bearer token expires.
+    expires: Option<Instant>,
 }
 
 impl Entry {
     fn is_over(&self) -> bool {
-        self.used.elapsed() > UNUSED_MAX || self.began.elapsed() > AGE_MAX
+        self.used.elapsed() > UNUSED_MAX
+            || self.began.elapsed() > AGE_MAX
+            || self.expires.is_some_and(|at| at <= Instant::now())
     }
 }
 
@@ -96,39 +95,56 @@ impl Door {
             return Ok(visit);
         }
         let client = way
-            .connect(app.config(), None)
+            .connect(app.config(), app.node(), None)
             .await
-            .map_err(|it| app.explain(it))?;
-        Ok(self.keep(Key::Anonymous, Visit::new(None, Admin::new(client))))
+            .map_err(|error| app.explain(error))?;
+        Ok(self.keep(Key::Anonymous, Visit::new(None, Admin::new(client)), None))
     }
 
-    /// The visit of a program that sends its password with each request.
-    pub(crate) async fn by_password(
+    /// The visit of a program that presents its credentials with each request.
+    pub(crate) async fn by_credentials(
         &self,
         app: &App,
-        peer: Peer,
-        login: &Login,
+        peer: &Peer,
+        credentials: &Credentials,
     ) -> Result<Arc<Visit>> {
-        let key = Key::password(login);
-        // Also if the password is known here: else guesses against it would be free.
-        self.check_failures(app, peer)?;
-        match self.find(key).await {
-            Some(visit) => Ok(visit),
-            None => self.log_in(app, peer, login, key).await,
+        let digest = credentials.digest();
+        let is_repeated = peer.accepted_credentials.lock().take() == Some(digest);
+        // To compare a password with those of open sessions is a guess too, so a blocked address has to wait for it.
+        if !is_repeated
+            && credentials.method == LoginMethod::Password
+            && let Err(blocked) = self.check_failures(app, peer, credentials)
+        {
+            let wait = self
+                .failures
+                .lock()
+                .next_turn(peer.address, app.clock().monotonic());
+            sleep(wait.ok_or(blocked)?).await;
         }
+        let visit = match self.find(Key::Credentials(digest)).await {
+            Some(visit) => visit,
+            None => {
+                self.log_in(app, peer, credentials, Key::Credentials(digest))
+                    .await?
+            }
+        };
+        *peer.accepted_credentials.lock() = Some(digest);
+        Ok(visit)
     }
 
     /// Begins a browser's session, and returns its token.
     pub(crate) async fn open_session(
         &self,
         app: &App,
-        peer: Peer,
-        login: &Login,
-    ) -> Result<String> {
-        self.check_failures(app, peer)?;
+        peer: &Peer,
+        credentials: &Credentials,
+    ) -> Result<(String, Arc<Visit>)> {
+        self.check_failures(app, peer, credentials)?;
         let token = URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
-        self.log_in(app, peer, login, Key::token(&token)).await?;
-        Ok(token)
+        let visit = self
+            .log_in(app, peer, credentials, Key::token(&token))
+            .await?;
+        Ok((token, visit))
     }
 
     /// The visit of a browser's session, unless that has ended.
@@ -141,11 +157,10 @@ impl Door {
         self.inside.lock().visits.remove(&Key::token(token));
     }
 
-    fn check_failures(&self, app: &App, peer: Peer) -> Result<()> {
-        if self
-            .failures
-            .lock()
-            .may_try(peer.address, app.clock().monotonic())
+    fn check_failures(&self, app: &App, peer: &Peer, credentials: &Credentials) -> Result<()> {
+        let now = app.clock().monotonic();
+        if credentials.method == LoginMethod::Certificate
+            || self.failures.lock().may_try(peer.address, credentials, now)
         {
             return Ok(());
         }
@@ -154,45 +169,85 @@ impl Door {
         Err(ApiError::new(StatusCode::TOO_MANY_REQUESTS, message).hint(hint))
     }
 
-    /// Waits for its turn, and has a broker check the password.
-    async fn log_in(&self, app: &App, peer: Peer, login: &Login, key: Key) -> Result<Arc<Visit>> {
+    /// Waits for its turn, and has a broker check the credentials.
+    async fn log_in(
+        &self,
+        app: &App,
+        peer: &Peer,
+        credentials: &Credentials,
+        key: Key,
+    ) -> Result<Arc<Visit>> {
         let turn = Arc::clone(&self.turn).acquire_owned().await;
-        self.check_failures(app, peer)?;
-        // A request with the same password may have been before this one.
+        self.check_failures(app, peer, credentials)?;
+        // A request with the same credentials may have been before this one.
         if let Some(visit) = self.find(key).await {
             return Ok(visit);
         }
-        let (app, login) = (app.clone(), login.clone());
+        let (app, peer, credentials) = (app.clone(), peer.clone(), credentials.clone());
         // It goes on if the caller leaves: one that left whenever the answer is late would guess without being counted.
         let asking = tokio::spawn(async move {
             let _turn = turn;
-            let visit = app.door().ask_broker(&app, peer, &login).await?;
-            Ok(app.door().keep(key, visit))
+            app.door().ask_broker(&app, &peer, &credentials, key).await
         });
         asking.await?
     }
 
-    async fn ask_broker(&self, app: &App, peer: Peer, login: &Login) -> Result<Visit> {
-        let connected = app.way().connect(app.config(), Some(login)).await;
-        let is_wrong = match &connected {
-            Err(Error::LoginRefused { .. }) => true,
-            // No broker was asked about it.
-            _ => login.user.is_empty() || login.password.is_empty(),
+    async fn ask_broker(
+        &self,
+        app: &App,
+        peer: &Peer,
+        credentials: &Credentials,
+        key: Key,
+    ) -> Result<Arc<Visit>> {
+        let method = credentials.method;
+        let way = app.way(Some(method));
+        let connected = way
+            .connect(app.config(), app.node(), Some(credentials))
+            .await;
+        let is_rejected = matches!(connected, Err(Error::LoginRefused { .. }));
+        let rejection = match method {
+            // No broker is asked about an empty name or password.
+            LoginMethod::Password
+                if is_rejected || credentials.user.is_empty() || credentials.secret.is_empty() =>
+            {
+                Some("wrong name or password")
+            }
+            LoginMethod::Token if is_rejected => {
+                Some("the token is rejected; the broker's log says why")
+            }
+            _ => None,
         };
-        if is_wrong {
+        if let Some(message) = rejection {
             self.failures
                 .lock()
-                .add(peer.address, app.clock().monotonic());
+                .add(peer.address, credentials, app.clock().monotonic());
             // The broker's own line names this node as the host.
             info!(target: "audit", host = %peer.address, "a login over HTTP has failed");
-            return Err(ApiError::new(
-                StatusCode::UNAUTHORIZED,
-                "wrong name or password",
-            ));
+            return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
         }
-        let client = connected.map_err(|it| app.explain(it))?;
-        info!(target: "audit", user = ?login.user, host = %peer.address, "logged in over HTTP");
-        Ok(Visit::new(Some(login.user.clone()), Admin::new(client)))
+        let client = connected.map_err(|error| match method {
+            LoginMethod::Certificate if app.node().readiness() == Readiness::Ready => {
+                let refusal = ApiError::new(StatusCode::SERVICE_UNAVAILABLE, format!("this node cannot act for the certificate's user: {error}"));
+                refusal.hint("the broker has to trust the node's own certificate, and super.users has to name it")
+            }
+            _ => app.explain(error),
+        })?;
+        let (user, lifetime) = if method == LoginMethod::Token {
+            let now_ms = app.clock().wall_ms();
+            let identity = way
+                .identity_of(app.config(), &credentials.secret, now_ms)
+                .ok_or_else(ApiError::log_in)?;
+            let left_ms = u64::try_from(identity.expires_ms.saturating_sub(now_ms)).unwrap_or(0);
+            (identity.user, Some(Duration::from_millis(left_ms)))
+        } else {
+            (credentials.user.clone(), None)
+        };
+        info!(target: "audit", ?user, host = %peer.address, ?method, "logged in over HTTP");
+        Ok(self.keep(
+            key,
+            Visit::new(Some((user, method)), Admin::new(client)),
+            lifetime,
+        ))
     }
 
     async fn find(&self, key: Key) -> Option<Arc<Visit>> {
@@ -217,7 +272,7 @@ impl Door {
         Some(visit)
     }
 
-    fn keep(&self, key: Key, visit: Visit) -> Arc<Visit> {
+    fn keep(&self, key: Key, visit: Visit, lifetime: Option<Duration>) -> Arc<Visit> {
         let (visit, now) = (Arc::new(visit), Instant::now());
         let mut inside = self.inside.lock();
         if inside.visits.len() >= VISITS_MAX {
@@ -233,6 +288,7 @@ impl Door {
             began: now,
             used: now,
             checked: now,
+            expires: lifetime.and_then(|lifetime| now.checked_add(lifetime)),
         };
         inside.visits.insert(key, entry);
         if !std::mem::replace(&mut inside.is_swept, true) {

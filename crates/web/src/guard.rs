@@ -63,7 +63,7 @@ pub(crate) async fn data(State(app): State<App>, request: Request, next: Next) -
     let asker = request
         .extensions()
         .get::<Peer>()
-        .map(|peer| (*peer, request.headers().clone()));
+        .map(|peer| (peer.clone(), request.headers().clone()));
     let mut response = in_time(next.run(request)).await.into_response();
     let is_stream = response
         .headers()
@@ -84,7 +84,7 @@ pub(crate) async fn data(State(app): State<App>, request: Request, next: Next) -
 pub(crate) async fn until_out(app: App, peer: Peer, headers: HeaderMap) {
     loop {
         sleep(STREAM_CHECKED_EVERY).await;
-        let refusal = Box::pin(Viewer::admit(&app, peer, &headers)).await.err();
+        let refusal = Box::pin(Viewer::admit(&app, &peer, &headers)).await.err();
         if refusal.is_some_and(|it| {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&it.status)
         }) {
@@ -97,7 +97,7 @@ pub(crate) async fn until_out(app: App, peer: Peer, headers: HeaderMap) {
 pub(crate) fn check_origin(app: &App, headers: &HeaderMap) -> Result<()> {
     let host = headers.get(HOST).map(|it| it.to_str().unwrap_or("?."));
     // With logins a page of another site gains nothing: the browser has no cookie for its name.
-    if !matches!(app.way(), Way::LogIn(..))
+    if !matches!(app.way(None), Way::LogIn(..))
         && let Some(host) = host.filter(|host| !is_own_name(app.config(), host))
     {
         let refusal = ApiError::forbidden(format!("this node does not know itself as {host}"));

@@ -23,6 +23,9 @@ pub trait Node: Debug + Send + Sync + 'static {
     /// Where this node accepts clients. Empty if it is no broker.
     fn entrances(&self) -> Vec<Entrance>;
 
+    /// The node's file, with the security configs that were changed at run time.
+    fn properties(&self) -> config::Properties;
+
     /// The cluster's rules; `None` until the broker serves.
     fn acls(&self) -> Option<Acls>;
 

@@ -1,24 +1,30 @@
 //! The other end of a connection.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
+use parking_lot::Mutex;
 
 use crate::{ApiError, Result};
 
 /// From where a request comes. The server adds it to each.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
     /// Whether the connection has TLS.
     pub(crate) is_encrypted: bool,
+    /// The user that the client's certificate names, after the mapping rules.
+    pub(crate) certified_user: Option<Arc<str>>,
+    /// A hash of the credentials of the connection's previous request, if they were right.
+    pub(crate) accepted_credentials: Arc<Mutex<Option<[u8; 32]>>>,
 }
 
 impl Peer {
     /// Whether a password is safe on its way here.
-    pub(crate) fn is_private(self) -> bool {
+    pub(crate) fn is_private(&self) -> bool {
         self.is_encrypted || self.address.is_loopback()
     }
 }
@@ -29,6 +35,6 @@ impl<S: Sync> FromRequestParts<S> for Peer {
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self> {
         let unknown =
             || ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "the request has no peer");
-        parts.extensions.get().copied().ok_or_else(unknown)
+        parts.extensions.get().cloned().ok_or_else(unknown)
     }
 }

@@ -45,6 +45,10 @@ pub(crate) async fn ready(State(app): State<App>) -> Response {
 
 /// What `kcli cluster health -o json` prints for this user.
 pub(crate) async fn cluster(State(app): State<App>, viewer: Viewer) -> Result<Response> {
+    // Without this permission, brokers withhold the quorum and the disks, which would look like an outage.
+    viewer
+        .rights()?
+        .check_describe_cluster("the cluster's health is")?;
     let look = viewer.look(Age::New).await?;
     let health = Health::of(&look, app.clock().wall_ms());
     Ok((status(health.is_healthy), Json(health)).into_response())

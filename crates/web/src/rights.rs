@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use security::Principal;
-use security::acl::{Acls, Caller, Guard, Policy};
+use security::acl::{Acls, CLUSTER, Caller, Guard, Operation, Policy, ResourceKind};
 
 use crate::{ApiError, App, Result};
 
@@ -35,6 +35,22 @@ impl Rights {
 
     pub(crate) fn guard(&self) -> Guard<'_> {
         self.caller().map_or(Guard::OPEN, Guard::of)
+    }
+
+    /// Rejects a user without `Describe` on the cluster. `subject` begins the message.
+    pub(crate) fn check_describe_cluster(&self, subject: &str) -> Result<()> {
+        if self
+            .guard()
+            .may(Operation::Describe, ResourceKind::Cluster, CLUSTER)
+        {
+            return Ok(());
+        }
+        let refusal =
+            ApiError::forbidden(format!("{subject} for users who may describe the cluster"));
+        Err(refusal.hint(format!(
+            "kcli acl create {} describe cluster",
+            self.principal.name()
+        )))
     }
 
     /// Refuses a user who would gain something by coming from the node's address.

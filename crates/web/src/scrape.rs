@@ -11,7 +11,7 @@ use bytes::Bytes;
 use config::server::SecurityProtocol;
 use futures_util::future::join_all;
 use metrics::Subject;
-use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use security::acl::{Guard, Operation, ResourceKind};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use crate::peer::Peer;
 use crate::rights::Rights;
 use crate::viewer::logged_in;
-use crate::{ApiError, App, Result};
+use crate::{App, Result};
 
 const TEXT_FORMAT: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// How long other brokers may take to tell what this one lacks, such as the ends of partitions.
@@ -48,7 +48,7 @@ pub(crate) async fn get(
     peer: Peer,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let rights = rights(&app, peer, &headers).await;
+    let rights = rights(&app, &peer, &headers).await;
     let rights = rights.map_err(|refusal| refusal.hint(PUBLIC_HINT))?;
     let place = PAGES.acquire().await.ok();
     let registry = app.node().metrics();
@@ -72,7 +72,7 @@ pub(crate) async fn get(
 }
 
 /// What the user may see; `None`: everything.
-async fn rights(app: &App, peer: Peer, headers: &HeaderMap) -> Result<Option<Rights>> {
+async fn rights(app: &App, peer: &Peer, headers: &HeaderMap) -> Result<Option<Rights>> {
     let config = app.config();
     // The open port of a controller tells more than its metrics do.
     let is_open_controller = !config.roles.broker
@@ -81,21 +81,9 @@ async fn rights(app: &App, peer: Peer, headers: &HeaderMap) -> Result<Option<Rig
     if config.http.are_metrics_public || is_open_controller {
         return Ok(None);
     }
-    let visit = logged_in(app, &app.way_from(peer), peer, headers).await?;
+    let visit = logged_in(app, peer, headers).await?;
     let user = visit.as_ref().and_then(|visit| visit.user.as_deref());
     let rights = Rights::of(app, user, peer.address)?;
-    match rights
-        .guard()
-        .may(Operation::Describe, ResourceKind::Cluster, CLUSTER)
-    {
-        true => Ok(Some(rights)),
-        false => Err(
-            ApiError::forbidden("metrics are for users who may describe the cluster").hint(
-                format!(
-                    "kcli acl create {} describe cluster",
-                    user.unwrap_or("ANONYMOUS")
-                ),
-            ),
-        ),
-    }
+    rights.check_describe_cluster("metrics are")?;
+    Ok(Some(rights))
 }

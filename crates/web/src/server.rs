@@ -146,6 +146,8 @@ async fn accept(listener: Listener, shared: Arc<Shared>) {
         let peer = Peer {
             address: from.ip().to_canonical(),
             is_encrypted: listener.tls.is_some(),
+            certified_user: None,
+            accepted_credentials: Arc::default(),
         };
         let Some(count) = shared.count(peer.address) else {
             continue;
@@ -173,7 +175,18 @@ async fn connection(
         None => answer(socket, peer, router).await,
         Some(tls) => {
             let stream = timeout(HEAD_WITHIN, tls.accept_any(socket)).await??;
-            answer(stream, peer, router).await
+            let certified_user = tls
+                .principal_of(&stream)
+                .map(|principal| principal.name().into());
+            answer(
+                stream,
+                Peer {
+                    certified_user,
+                    ..peer
+                },
+                router,
+            )
+            .await
         }
     }
 }
@@ -185,7 +198,7 @@ async fn answer(
 ) -> io::Result<()> {
     let router = TowerToHyperService::new(router);
     let service = service_fn(move |mut request: hyper::Request<_>| {
-        request.extensions_mut().insert(peer);
+        request.extensions_mut().insert(peer.clone());
         router.call(request)
     });
     let mut http = http1::Builder::new();

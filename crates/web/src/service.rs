@@ -115,7 +115,7 @@ pub(crate) async fn admit(
         ));
     }
     wait_for_start(&app).await;
-    let viewer = Box::pin(Viewer::admit(&app, peer, headers)).await?;
+    let viewer = Box::pin(Viewer::admit(&app, &peer, headers)).await?;
     request.extensions_mut().insert(viewer);
     Ok(guard::in_time(next.run(request)).await?)
 }

@@ -11,7 +11,7 @@ use registry::{Call, Reply};
 use security::Principal;
 use security::acl::{Operation, ResourceKind};
 
-use crate::credentials::{self, Login};
+use crate::credentials::{self, Credentials};
 use crate::peer::Peer;
 use crate::rights::Rights;
 use crate::visit::{Age, Visit};
@@ -29,14 +29,13 @@ pub struct Viewer {
 
 impl Viewer {
     /// The user that these headers name, if that user may come in from there.
-    pub(crate) async fn admit(app: &App, peer: Peer, headers: &HeaderMap) -> Result<Self> {
-        let way = app.way_from(peer);
-        let visit = match logged_in(app, &way, peer, headers).await? {
+    pub(crate) async fn admit(app: &App, peer: &Peer, headers: &HeaderMap) -> Result<Self> {
+        let visit = match logged_in(app, peer, headers).await? {
             Some(visit) => visit,
-            None => app.door().anonymous(app, &way).await?,
+            None => app.door().anonymous(app, &app.way_from(peer, None)).await?,
         };
         Rights::of(app, visit.user.as_deref(), peer.address)?.check_host()?;
-        let app = app.clone();
+        let (app, peer) = (app.clone(), peer.clone());
         Ok(Self { app, visit, peer })
     }
 
@@ -56,9 +55,13 @@ impl Viewer {
         self.peer.is_encrypted
     }
 
+    pub(crate) fn rights(&self) -> Result<Rights> {
+        Rights::of(&self.app, self.user(), self.peer.address)
+    }
+
     pub(crate) fn may_read_group(&self, group: &str) -> Result<bool> {
-        let rights = Rights::of(&self.app, self.user(), self.peer.address)?;
-        Ok(rights
+        Ok(self
+            .rights()?
             .guard()
             .may(Operation::Read, ResourceKind::Group, group))
     }
@@ -97,27 +100,32 @@ impl FromRequestParts<App> for Viewer {
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
         let peer = Peer::from_request_parts(parts, app).await?;
-        Self::admit(app, peer, &parts.headers).await
+        Self::admit(app, &peer, &parts.headers).await
     }
 }
 
 /// The visit of the user that a request names; `None` where no login is needed.
 pub(crate) async fn logged_in(
     app: &App,
-    way: &Way,
-    peer: Peer,
+    peer: &Peer,
     headers: &HeaderMap,
 ) -> Result<Option<Arc<Visit>>> {
-    match way {
-        Way::Open(_) => return Ok(None),
-        Way::Closed(reason) => return Err(ApiError::forbidden(*reason)),
-        Way::LogIn(..) => {}
-    }
     if let Some(token) = credentials::token(headers, app.node_id())
         && let Some(visit) = app.door().by_token(token).await
+        && matches!(app.way_from(peer, visit.method), Way::LogIn(..))
     {
         return Ok(Some(visit));
     }
-    let login = Login::of(headers).ok_or_else(ApiError::log_in)?;
-    app.door().by_password(app, peer, &login).await.map(Some)
+    let credentials = Credentials::of(headers, peer);
+    let method = credentials.as_ref().map(|credentials| credentials.method);
+    let way = app.way_from(peer, method);
+    if matches!(way, Way::Open(_)) {
+        return Ok(None);
+    }
+    way.check_accepts(method)?;
+    let credentials = credentials.ok_or_else(ApiError::log_in)?;
+    app.door()
+        .by_credentials(app, peer, &credentials)
+        .await
+        .map(Some)
 }

@@ -10,6 +10,8 @@ use parking_lot::Mutex;
 use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::Instant;
 
+use crate::credentials::LoginMethod;
+
 /// A look serves that long, unless the metadata change: only sizes of disks and the quorum's progress get older.
 const LOOK_SERVES: Duration = Duration::from_secs(5);
 /// And so much longer for each partition, so that an open page costs a large cluster no greater share of a processor.
@@ -25,6 +27,7 @@ const WRITE_WITHIN: Duration = Duration::from_secs(25);
 pub(crate) struct Visit {
     /// `None` where there are no logins.
     pub(crate) user: Option<String>,
+    pub(crate) method: Option<LoginMethod>,
     pub(crate) admin: Admin,
     last: Mutex<Option<Taken>>,
     /// A page asks for several views at once, and one look serves them all.
@@ -50,9 +53,11 @@ pub(crate) enum Age {
 }
 
 impl Visit {
-    pub(crate) fn new(user: Option<String>, admin: Admin) -> Self {
+    pub(crate) fn new(login: Option<(String, LoginMethod)>, admin: Admin) -> Self {
+        let (user, method) = login.unzip();
         Self {
             user,
+            method,
             admin,
             last: Mutex::default(),
             looking: Semaphore::new(1),

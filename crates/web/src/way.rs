@@ -1,35 +1,36 @@
 //! How users of the console come into the cluster: at which listener, and by what login.
 //!
 //! A page may be asked for from farther away than a listener that lets everyone in: that one may be bound to loopback, or
-//! behind a firewall. So the strictest listener decides, and there is no way around its login.
+//! behind a firewall. So the strictest listener for clients decides, and there is no way around its login.
 
 use std::time::Duration;
 
+use axum::http::StatusCode;
 use client::{Address, Client, Config, LocalRoute, Security, SettingError};
 use config::server::ServerConfig;
-use config::tls;
+use config::{Properties, tls};
+use security::sasl::bearer::Identity;
 use security::sasl::{Hash, Mechanism};
 
-use crate::Entrance;
-use crate::credentials::Login;
+use crate::credentials::{Credentials, LoginMethod};
 use crate::peer::Peer;
+use crate::{ApiError, Entrance, Node};
 
 /// The way for all users of this node's console.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Way {
     /// No login is needed: users are `User:ANONYMOUS`, as with kcli.
     Open(Entrance),
-    /// With a name and a password, by the first of these that takes them.
+    /// With the first of these mechanisms that accepts the credentials. They are all for one [`LoginMethod`].
     LogIn(Entrance, Vec<Mechanism>),
     /// No user can, for this reason.
     Closed(&'static str),
 }
 
-const ONLY_CERTIFICATES: &str = "the listeners of this cluster want certificates of their clients, and the console has \
-                                 none for its users: use kcli, or add a listener with SCRAM-SHA-512";
-const ONLY_TOKENS: &str = "the listeners of this cluster take tokens of an identity provider only: use kcli, or add \
-                           SCRAM-SHA-512 to sasl.enabled.mechanisms";
-
+const ONLY_CERTIFICATES: &str = "this cluster authenticates clients by their certificates: present yours over HTTPS. The \
+                                 HTTPS listener needs ssl.client.auth, and the truststore and mapping rules of the SSL listener";
+const ONLY_TOKENS: &str = "this cluster accepts only tokens of an identity provider: send Authorization: Bearer, or log in \
+                           as oauthbearer with the token as the password";
 const NO_BROKER: &str = "this node is only a controller, and has no users: ask a broker";
 const NOT_ENCRYPTED: &str = "this cluster protects its connections, and this one is not encrypted: use HTTPS \
                              (http.listeners), or a tunnel to this machine";
@@ -42,13 +43,11 @@ const CONNECT_MAX: Duration = Duration::from_secs(3);
 /// Pages show what is the case now.
 const METADATA_AGE_MAX: Duration = Duration::from_secs(1);
 
-/// The keys by which brokers' certificates are checked. Never the keystore: with it, users would be taken for the node.
-const TRUST: [&str; 5] = [
-    "ssl.endpoint.identification.algorithm",
+/// The keys that decide which user a client certificate names.
+const CERTIFICATE_IDENTITY: [&str; 3] = [
+    "ssl.principal.mapping.rules",
     "ssl.truststore.certificates",
     "ssl.truststore.location",
-    "ssl.truststore.password",
-    "ssl.truststore.type",
 ];
 
 /// Passwords are for these, the one first that tells the least about them.
@@ -59,43 +58,91 @@ const BY_PASSWORD: [Mechanism; 3] = [
 ];
 
 impl Way {
-    /// Looks at this node's listeners for clients.
-    pub(crate) fn of(config: &ServerConfig, entrances: Vec<Entrance>) -> Self {
-        let wants_certificate = |entrance: &Entrance| {
-            let key = "ssl.client.auth";
-            let auth = tls::text(&config.properties, &entrance.name, key);
-            entrance.protocol.has_tls()
-                && auth.is_some_and(|it| it.trim().eq_ignore_ascii_case("required"))
-        };
-        let has_login = entrances.iter().any(|it| it.protocol.has_sasl());
-        let (certified, mut others): (Vec<_>, Vec<_>) =
-            entrances.into_iter().partition(wants_certificate);
-        let is_for_nodes = |it: &Entrance| it.name == config.listeners.inter_broker_name;
-        if has_login {
-            // Users log in where clients do. The listener between brokers may know other accounts.
-            others.sort_by_key(|it| (is_on_loopback(config, it), is_for_nodes(it)));
-            let ways = others.into_iter().filter(|it| it.protocol.has_sasl());
-            let ways = ways.map(|it| (by_password(config, &it), it));
-            let mut ways = ways.filter(|(mechanisms, _)| !mechanisms.is_empty());
-            return match ways.next() {
-                Some((mechanisms, entrance)) => Self::LogIn(entrance, mechanisms),
-                None if certified.is_empty() => Self::Closed(ONLY_TOKENS),
-                None => Self::Closed(ONLY_CERTIFICATES),
-            };
+    /// The way for credentials of this kind. If no listener accepts them, or there are none, it is the way that the
+    /// listeners for clients demand. `properties` has the stores that are in use.
+    pub(crate) fn of(
+        config: &ServerConfig,
+        mut entrances: Vec<Entrance>,
+        method: Option<LoginMethod>,
+        properties: impl Fn() -> Properties,
+    ) -> Self {
+        let is_for_nodes =
+            |entrance: &Entrance| entrance.name == config.listeners.inter_broker_name;
+        // Users log in where clients do. The listener between brokers may know other accounts.
+        entrances
+            .sort_by_key(|entrance| (is_on_loopback(config, entrance), is_for_nodes(entrance)));
+        let matching = method.and_then(|method| match method {
+            LoginMethod::Password => by_sasl(config, &entrances, &BY_PASSWORD),
+            LoginMethod::Token => by_sasl(config, &entrances, &[Mechanism::OAuthBearer]),
+            LoginMethod::Certificate => None,
+        });
+        if let Some(way) = matching {
+            return way;
         }
-        if !certified.is_empty() {
+        // Clients need the inter-broker listener if no other one can be reached from as far away.
+        let is_for_clients_too = entrances.first().is_some_and(is_for_nodes);
+        entrances.retain(|entrance| {
+            is_for_clients_too
+                || !is_for_nodes(entrance)
+                || !admits_only_nodes(config, entrance, &properties)
+        });
+        if method == Some(LoginMethod::Certificate)
+            && let Some(way) = by_certificate(config, &entrances, &properties())
+        {
+            return way;
+        }
+        let sasl = by_sasl(config, &entrances, &BY_PASSWORD);
+        if let Some(way) = sasl.or_else(|| by_sasl(config, &entrances, &[Mechanism::OAuthBearer])) {
+            return way;
+        }
+        if entrances
+            .iter()
+            .any(|entrance| entrance.protocol.has_sasl() || requires_certificate(config, entrance))
+        {
             return Self::Closed(ONLY_CERTIFICATES);
         }
         // TLS before none; then where nodes reach each other, so that this one gets as far.
-        others.sort_by_key(|it| (!it.protocol.has_tls(), !is_for_nodes(it)));
-        others
+        entrances.sort_by_key(|entrance| (!entrance.protocol.has_tls(), !is_for_nodes(entrance)));
+        entrances
             .into_iter()
             .next()
             .map_or(Self::Closed(NO_BROKER), Self::Open)
     }
 
+    /// Rejects a login with credentials that this way has no mechanism for.
+    pub(crate) fn check_accepts(&self, method: Option<LoginMethod>) -> crate::Result<()> {
+        let accepted = match self {
+            Self::Open(_) => return Err(ApiError::bad_input("this cluster has no logins")),
+            Self::Closed(reason) => return Err(ApiError::forbidden(*reason)),
+            Self::LogIn(_, mechanisms) => match mechanisms.first() {
+                Some(Mechanism::OAuthBearer) => LoginMethod::Token,
+                Some(Mechanism::External) => LoginMethod::Certificate,
+                _ => LoginMethod::Password,
+            },
+        };
+        match accepted {
+            _ if method == Some(accepted) => Ok(()),
+            LoginMethod::Token => Err(ApiError::new(StatusCode::UNAUTHORIZED, ONLY_TOKENS)),
+            LoginMethod::Password | LoginMethod::Certificate => Err(ApiError::log_in()),
+        }
+    }
+
+    /// The user of a token that the broker has accepted on this way.
+    pub(crate) fn identity_of(
+        &self,
+        config: &ServerConfig,
+        token: &str,
+        now_ms: i64,
+    ) -> Option<Identity> {
+        let Self::LogIn(entrance, _) = self else {
+            return None;
+        };
+        let tokens = config.logins.get(&entrance.name)?.tokens.as_ref()?;
+        tokens.expected.identity_of_accepted(token, now_ms)
+    }
+
     /// The way for a user at this address, who is to get no farther here than with kcli.
-    pub(crate) fn narrowed(self, peer: Peer, config: &ServerConfig) -> Self {
+    pub(crate) fn narrowed(self, peer: &Peer, config: &ServerConfig) -> Self {
         let mut listeners = config.listeners.broker.iter();
         let is_out_of_reach =
             listeners.all(|it| it.bind.is_loopback()) && !peer.address.is_loopback();
@@ -120,9 +167,11 @@ impl Way {
     pub(crate) async fn connect(
         &self,
         config: &ServerConfig,
-        login: Option<&Login>,
+        node: &dyn Node,
+        login: Option<&Credentials>,
     ) -> client::Result<Client> {
-        let (entrance, mechanisms) = match self {
+        let properties = node.properties();
+        let (mut entrance, mechanisms) = match self {
             Self::Open(entrance) => (entrance, &[][..]),
             Self::LogIn(entrance, mechanisms) => (entrance, &mechanisms[..]),
             Self::Closed(reason) => {
@@ -130,6 +179,16 @@ impl Way {
                 return Err(client::Error::InvalidConfig { reason });
             }
         };
+        // The node's certificate on the inter-broker listener is the one that `super.users` names.
+        let entrances = node.entrances();
+        if mechanisms == [Mechanism::External] {
+            let inter_broker = entrances
+                .iter()
+                .find(|other| other.name == config.listeners.inter_broker_name);
+            entrance = inter_broker
+                .filter(|other| names_by_certificate(config, other))
+                .unwrap_or(entrance);
+        }
         // For a user of the node's file SCRAM would fail first, which looks like guessing in the broker's log.
         let in_file = config.logins.get(&entrance.name).zip(login);
         let is_in_file =
@@ -139,7 +198,7 @@ impl Way {
         let mut mechanisms = mechanisms.iter().peekable();
         let route = local_route(config, entrance).await;
         loop {
-            let security = security(config, entrance, mechanisms.next().zip(login));
+            let security = security(config, &properties, entrance, mechanisms.next().zip(login));
             let security = security.map_err(|error| client::Error::InvalidConfig {
                 reason: error.to_string(),
             })?;
@@ -194,34 +253,101 @@ fn settings(entrance: &Entrance) -> Config {
 
 fn security(
     config: &ServerConfig,
+    properties: &Properties,
     entrance: &Entrance,
-    login: Option<(&Mechanism, &Login)>,
+    login: Option<(&Mechanism, &Credentials)>,
 ) -> Result<Security, SettingError> {
     let mut security = Security::default();
     security.set("security.protocol", entrance.protocol.name())?;
-    for key in TRUST {
-        if let Some(value) = tls::text(&config.properties, &entrance.name, key) {
+    // With the keystore on any other connection, the broker would take the user for the node.
+    let needs_keystore = matches!(login, Some((Mechanism::External, _)));
+    let keys = tls::KEYS.iter().filter(|key| Security::KEYS.contains(key));
+    for key in keys.filter(|key| needs_keystore || !key.starts_with("ssl.key")) {
+        if let Some(value) = tls::text(properties, &entrance.name, key) {
             security.set(key, value)?;
         }
     }
-    if let Some((mechanism, login)) = login {
-        security.set("sasl.mechanism", mechanism.name())?;
-        security.set("sasl.username", &login.user)?;
-        security.set("sasl.password", &login.password)?;
+    match login {
+        Some((Mechanism::External, login)) if config.access.is_some() => {
+            security.impersonate(&login.user);
+        }
+        // Without an authorizer every user may do what the node may.
+        Some((Mechanism::External, _)) | None => {}
+        Some((Mechanism::OAuthBearer, login)) => security.set_bearer_token(&login.secret),
+        Some((mechanism, login)) => {
+            security.set("sasl.mechanism", mechanism.name())?;
+            security.set("sasl.username", &login.user)?;
+            security.set("sasl.password", &login.secret)?;
+        }
     }
     Ok(security)
 }
 
-/// By what a name and a password are taken there.
-fn by_password(config: &ServerConfig, entrance: &Entrance) -> Vec<Mechanism> {
-    let offered = config.logins.get(&entrance.name).map(|it| &it.mechanisms);
-    let is_offered = |it: &Mechanism| offered.is_none_or(|offered| offered.contains(it));
-    BY_PASSWORD.into_iter().filter(is_offered).collect()
+/// The first listener that offers some of these mechanisms, and needs no certificate besides.
+fn by_sasl(config: &ServerConfig, entrances: &[Entrance], wanted: &[Mechanism]) -> Option<Way> {
+    let mut usable = entrances
+        .iter()
+        .filter(|entrance| !requires_certificate(config, entrance));
+    usable.find_map(|entrance| {
+        let offered = &config.logins.get(&entrance.name)?.mechanisms;
+        let mechanisms: Vec<_> = wanted
+            .iter()
+            .copied()
+            .filter(|mechanism| offered.contains(mechanism))
+            .collect();
+        (!mechanisms.is_empty()).then(|| Way::LogIn(entrance.clone(), mechanisms))
+    })
+}
+
+/// The first listener on which a certificate that HTTPS has accepted would name the same user.
+fn by_certificate(
+    config: &ServerConfig,
+    entrances: &[Entrance],
+    properties: &Properties,
+) -> Option<Way> {
+    let agrees = |entrance: &Entrance, key: &str| {
+        tls::text(properties, &entrance.name, key) == tls::text(properties, "HTTPS", key)
+    };
+    let mut certified = entrances
+        .iter()
+        .filter(|entrance| names_by_certificate(config, entrance));
+    let entrance =
+        certified.find(|entrance| CERTIFICATE_IDENTITY.iter().all(|key| agrees(entrance, key)))?;
+    Some(Way::LogIn(entrance.clone(), vec![Mechanism::External]))
+}
+
+fn requires_certificate(config: &ServerConfig, entrance: &Entrance) -> bool {
+    let client_auth = tls::text(&config.properties, &entrance.name, "ssl.client.auth");
+    entrance.protocol.has_tls()
+        && client_auth.is_some_and(|text| text.trim().eq_ignore_ascii_case("required"))
+}
+
+fn names_by_certificate(config: &ServerConfig, entrance: &Entrance) -> bool {
+    requires_certificate(config, entrance) && !entrance.protocol.has_sasl()
+}
+
+/// Whether the inter-broker listener wants a certificate, or has no other user than the nodes' own. Where controllers need
+/// no login, a listener's only user is more likely an administrator.
+fn admits_only_nodes(
+    config: &ServerConfig,
+    entrance: &Entrance,
+    properties: impl Fn() -> Properties,
+) -> bool {
+    let logins = config
+        .logins
+        .get(&entrance.name)
+        .zip(config.node_logins.get(&entrance.name));
+    requires_certificate(config, entrance)
+        || logins.is_some_and(|(logins, own)| {
+            config.listeners.called_controller.has_sasl()
+                && logins.mechanisms == [Mechanism::Plain]
+                && config::sasl::plain_users(&properties(), &entrance.name)
+                    .is_ok_and(|users| users.keys().eq([&own.user]))
+        })
 }
 
 #[cfg(test)]
 mod tests {
-    use config::Properties;
     use config::server::Surroundings;
 
     use super::*;
@@ -234,6 +360,15 @@ mod tests {
     }
 
     fn way_from(address: [u8; 4], is_encrypted: bool, lines: &[&str]) -> Way {
+        way_with(None, address, is_encrypted, lines)
+    }
+
+    fn way_with(
+        method: Option<LoginMethod>,
+        address: [u8; 4],
+        is_encrypted: bool,
+        lines: &[&str],
+    ) -> Way {
         let text = lines.join("\n");
         let surroundings = Surroundings {
             host_name: "here".to_owned(),
@@ -247,13 +382,16 @@ mod tests {
             address: it.endpoint.clone(),
         });
         let address = address.into();
-        Way::of(&config, entrances.collect()).narrowed(
-            Peer {
-                address,
-                is_encrypted,
-            },
-            &config,
-        )
+        let peer = Peer {
+            address,
+            is_encrypted,
+            certified_user: None,
+            accepted_credentials: std::sync::Arc::default(),
+        };
+        Way::of(&config, entrances.collect(), method, || {
+            config.properties.clone()
+        })
+        .narrowed(&peer, &config)
     }
 
     fn listener(way: &Way) -> &str {
@@ -297,6 +435,38 @@ mod tests {
         assert_eq!(
             way_from([10, 0, 0, 7], true, &local),
             Way::Closed(ONLY_LOOPBACK)
+        );
+    }
+
+    #[test]
+    fn mtls_between_nodes_does_not_decide_and_https_has_to_trust_as_the_listener_does() {
+        let way = |method, more| {
+            let lines = [
+                "inter.broker.listener.name=IN\nlistener.security.protocol.map=IN:SSL,OUT:PLAINTEXT",
+                "ssl.client.auth=required\nssl.keystore.location=a\nssl.truststore.location=b",
+                more,
+            ];
+            way_with(method, [10, 0, 0, 7], true, &lines)
+        };
+        assert!(
+            matches!(way(None, "listeners=IN://:1,OUT://:2"), Way::Open(open) if open.name == "OUT")
+        );
+        assert_eq!(
+            way(None, "listeners=IN://:1,OUT://localhost:2"),
+            Way::Closed(ONLY_CERTIFICATES)
+        );
+        let certificate = Some(LoginMethod::Certificate);
+        assert!(
+            matches!(way(certificate, "listeners=IN://:1,OUT://:2"), Way::Open(_)),
+            "a node's certificate is no login"
+        );
+        assert!(
+            matches!(way(certificate, "listeners=IN://:1"), Way::LogIn(_, by) if by == [Mechanism::External])
+        );
+        let other_issuers = "listeners=IN://:1\nlistener.name.https.ssl.truststore.location=c";
+        assert_eq!(
+            way(certificate, other_issuers),
+            Way::Closed(ONLY_CERTIFICATES)
         );
     }
 

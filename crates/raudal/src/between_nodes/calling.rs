@@ -24,6 +24,8 @@ const LOGIN_MAX: Duration = Duration::from_secs(10);
 pub(crate) struct Diallers {
     pub(crate) to_controllers: Dialler,
     pub(crate) to_brokers: Dialler,
+    /// The stores of `to_brokers`, if it uses TLS.
+    pub(crate) inter_broker_tls: Option<Connector>,
     /// Read changed certificates.
     _following: JoinSet<()>,
 }
@@ -50,6 +52,10 @@ impl Diallers {
             Dialler::new(handshakes)
         };
         Ok(Self {
+            inter_broker_tls: callers
+                .to_brokers
+                .first()
+                .and_then(|caller| caller.tls.clone()),
             to_controllers: dialler(callers.to_controllers),
             to_brokers: dialler(callers.to_brokers),
             _following: following,

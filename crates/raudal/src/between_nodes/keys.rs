@@ -12,6 +12,7 @@ pub(crate) fn tls<T>(
     make: impl FnOnce(Settings) -> Result<T, Invalid>,
 ) -> Result<T, Failure> {
     let text = |key: &str| config::tls::text(&config.properties, listener, key);
-    let made = Settings::read(text).and_then(make);
+    let has_sasl = config.logins.contains_key(listener);
+    let made = Settings::read(text).and_then(|settings| make(settings.with_sasl(has_sasl)));
     made.map_err(|error| Failure::Config(format!("listener {listener}: {error}")))
 }

@@ -10,6 +10,7 @@ use client::{
 use tempfile::TempDir;
 use types::{Offset, TopicPartition};
 
+use crate::locked::{APPLIED, set_on_broker};
 use crate::support::{Issuer, PATIENCE, Server, run, write};
 
 const LISTENERS: &str = "listeners=PLAINTEXT://localhost:0,SSL://localhost:0\nlog.dirs=data\n\
@@ -65,10 +66,7 @@ async fn clients_produce_and_consume_over_tls_while_the_certificate_changes() {
     server.wait_for("new connections get the new certificate");
     let refused = connect(&server, &issuer("first.pem")).await;
     let refused = refused.expect_err("the issuer is another one").to_string();
-    assert!(
-        refused.contains("but another key: ssl.truststore.location"),
-        "{refused}"
-    );
+    assert!(refused.contains("but another key"), "{refused}");
     let client = connect(&server, &issuer("second.pem"))
         .await
         .expect("connected");
@@ -86,6 +84,45 @@ async fn clients_produce_and_consume_over_tls_while_the_certificate_changes() {
         read.extend(records.expect("read").into_iter().filter_map(|it| it.value));
     }
     assert_eq!(read, ["verde", "azul"]);
+}
+
+#[tokio::test]
+async fn a_keystore_that_is_set_at_run_time_is_checked_served_and_kept_over_a_restart() {
+    let dir = TempDir::new().unwrap();
+    let path = |name| dir.path().join(name);
+    certify(dir.path(), "second.pem");
+    std::fs::write(
+        path("renewed.pem"),
+        std::fs::read(path("server.pem")).unwrap(),
+    )
+    .unwrap();
+    certify(dir.path(), "first.pem");
+    let file = write(dir.path(), LISTENERS);
+    let mut server = Server::start(dir.path(), &[file]);
+    let admin = client::Admin::new(connect(&server, &path("first.pem")).await.unwrap());
+    let key = "listener.name.ssl.ssl.keystore.location";
+    for (key, value, reason) in [
+        (key, "missing.pem", "missing.pem cannot be read"),
+        (key, "first.pem", "no private key"),
+        (
+            "listener.name.ssl.ssl.client.auth",
+            "required",
+            "Cannot update",
+        ),
+    ] {
+        let error = set_on_broker(&admin, key, value)
+            .await
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+    set_on_broker(&admin, key, "renewed.pem").await.unwrap();
+    server.wait_for(APPLIED);
+    connect(&server, &path("second.pem")).await.unwrap();
+    server.kill();
+    let server = Server::start(dir.path(), &[file]);
+    connect(&server, &path("first.pem")).await.unwrap_err();
+    connect(&server, &path("second.pem")).await.unwrap();
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::admin::{NewTopic, ScramLogin};
+use client::admin::{AlterOp, NewOffset, NewTopic, Resource, ScramLogin};
 use client::producer::Record;
 use client::{
     Address, Admin, Client, Config, Consumer, ConsumerConfig, Error, Producer, ProducerConfig,
@@ -184,4 +184,107 @@ async fn a_stranger_on_an_open_listener_may_do_nothing() {
         "{denied}"
     );
     assert!(topics(&client).await.is_empty());
+}
+
+/// The log line after a change of a listener's stores or users.
+pub(crate) const APPLIED: &str = "new connections use the listener's dynamic security configs";
+
+pub(crate) async fn set_on_broker(admin: &Admin, key: &str, value: &str) -> client::Result<()> {
+    let broker = Resource {
+        kind: client::admin::ResourceKind::Broker,
+        name: "1".to_owned(),
+    };
+    admin
+        .alter_configs(
+            &broker,
+            &[(key.to_owned(), AlterOp::Set(value.to_owned()))],
+            false,
+        )
+        .await
+}
+
+#[tokio::test]
+async fn plain_users_change_at_run_time() {
+    let dir = TempDir::new().unwrap();
+    let mut server = Server::start(dir.path(), &[write(dir.path(), FILE)]);
+    let admin = Admin::new(connect(&server, "PLAIN", "admin", "admin's").await.unwrap());
+    let key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+    let error = set_on_broker(&admin, key, "PlainLoginModule required user_eva=\"hunter2")
+        .await
+        .unwrap_err();
+    assert!(
+        code(&error) == Some(ErrorCode::InvalidConfig) && !error.to_string().contains("hunter2"),
+        "{error}"
+    );
+    set_on_broker(
+        &admin,
+        key,
+        "PlainLoginModule required user_eva=\"hunter2\";",
+    )
+    .await
+    .unwrap();
+    server.wait_for(APPLIED);
+    connect(&server, "PLAIN", "eva", "hunter2").await.unwrap();
+    connect(&server, "PLAIN", "admin", "admin's")
+        .await
+        .unwrap_err();
+    assert!(!server.log.concat().contains("hunter2"));
+}
+
+#[tokio::test]
+async fn the_audit_log_names_who_deleted_what_and_deleting_a_topic_needs_describe() {
+    let dir = TempDir::new().unwrap();
+    let mut server = Server::start(dir.path(), &[write(dir.path(), FILE)]);
+    let client = connect(&server, "PLAIN", "admin", "admin's").await.unwrap();
+    let (admin, pagos) = (Admin::new(client.clone()), TopicPartition::new("pagos", 0));
+    create(&admin, "pagos").await.unwrap();
+    produce(&client, "pagos").await.unwrap();
+    admin.delete_records(&[(pagos.clone(), 1)]).await.unwrap();
+    for group in ["billing", "ledger"] {
+        admin
+            .alter_offsets(group, &[(pagos.clone(), NewOffset::from(1))])
+            .await
+            .unwrap();
+    }
+    admin.delete_offsets("ledger", &[pagos]).await.unwrap();
+    admin.delete_groups(&["billing", "absent"]).await.unwrap();
+    for (message, resources) in [
+        ("asked the controller", r#"["pagos"]"#),
+        ("deleted records", r#"["pagos-0 before 1"]"#),
+        (
+            "committed offsets as a non-member",
+            r#"{group "billing", topics ["pagos"]}"#,
+        ),
+        ("deleted offsets", r#"{group "ledger", topics ["pagos"]}"#),
+        ("deleted groups", r#"["billing"]"#),
+    ] {
+        let line = server.wait_for(message);
+        assert!(
+            line["principal"] == "\"User:admin\"" && line["resources"] == resources,
+            "{line}"
+        );
+    }
+
+    let hidden = Acl {
+        permission: Permission::Deny,
+        ..allow("ANONYMOUS", Operation::Describe, "pagos")
+    };
+    admin
+        .create_acls(&[allow("ANONYMOUS", Operation::Delete, "pagos"), hidden])
+        .await
+        .unwrap();
+    let open = Config::new(vec![Address::new(
+        "localhost",
+        server.address("PLAINTEXT").port(),
+    )]);
+    let anonymous = Admin::new(Client::connect(open).await.unwrap());
+    let (_, deleted) = anonymous
+        .delete_topics(&["pagos".to_owned()])
+        .await
+        .unwrap()
+        .remove(0);
+    assert_eq!(
+        code(&deleted.unwrap_err()),
+        Some(ErrorCode::TopicAuthorizationFailed)
+    );
 }

@@ -4,11 +4,11 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::path::Path;
 
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use client::admin::NewTopic;
 use client::{Address, Admin, Client, Config, Error, Security};
-use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -138,6 +138,46 @@ async fn a_token_names_the_user_whether_the_keys_are_in_a_file_or_on_a_web_serve
         let reason = logged["reason"].as_str().unwrap_or_default();
         assert!(reason.contains("it is not for kafka (aud)"), "{reason}");
     }
+}
+
+#[tokio::test]
+async fn a_bearer_token_names_the_user_over_http() {
+    let (dir, provider) = (TempDir::new().unwrap(), Provider::new());
+    std::fs::write(dir.path().join("keys.json"), provider.keys()).unwrap();
+    let text = format!(
+        "{FILE}sasl.oauthbearer.jwks.endpoint.url=file:keys.json\nhttp.listeners=HTTP://127.0.0.1:0\n"
+    );
+    let server = Server::start(dir.path(), &[write(dir.path(), &text)]);
+    let http = crate::http::support::Http::of(&server);
+    let bearer = |user, audience| {
+        http.with(
+            "authorization",
+            &format!("Bearer {}", provider.token(user, audience)),
+        )
+    };
+    bearer("ana", "kafka")
+        .until("/metrics", |answer| answer.status == 200)
+        .await;
+    assert_eq!(bearer("eva", "kafka").get("/metrics").await.status, 403);
+    assert_eq!(
+        bearer("ana", "another-service")
+            .get("/metrics")
+            .await
+            .status,
+        401
+    );
+    let without = http.get("/metrics").await;
+    assert!(
+        without.status == 401 && without.text().contains("Bearer"),
+        "{without:?}"
+    );
+    let login = json!({"user": "oauthbearer", "password": provider.token("eva", "kafka")});
+    assert_eq!(
+        http.send("POST", "/api/v1/session", Some(login))
+            .await
+            .json()["user"],
+        "eva"
+    );
 }
 
 #[test]

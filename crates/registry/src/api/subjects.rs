@@ -82,8 +82,17 @@ pub(super) fn contexts(request: &Request<'_>) -> Reply {
         .contexts
         .iter()
         .filter(|(_, it)| it.is_recorded || !it.places.is_empty());
+    let subjects = request
+        .state
+        .subjects
+        .keys()
+        .filter(|name| request.may(Operation::Describe, name));
+    let with_visible_subject: BTreeSet<&str> =
+        subjects.map(|name| subject::split(name).0).collect();
+    let sees_all = request.may(Operation::Describe, "");
     let all: BTreeSet<_> = known
         .map(|(name, _)| name.as_str())
+        .filter(|name| sees_all || with_visible_subject.contains(name))
         .chain([DEFAULT_CONTEXT])
         .collect();
     Reply::json(

@@ -9,13 +9,14 @@ use axum::response::IntoResponse;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::credentials::{self, Login};
+use crate::credentials::{self, Credentials, Login};
 use crate::peer::Peer;
+use crate::viewer::logged_in;
 use crate::way::Way;
 use crate::{ApiError, App, Result};
 
-/// A name and a password. Everyone may send them.
-const LOGIN_BYTES_MAX: usize = 8192;
+/// A name with a password or a bearer token. Everyone may send them.
+const LOGIN_BYTES_MAX: usize = 16384;
 
 /// Who asks, and what this node is.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -64,15 +65,15 @@ pub(super) async fn session(
     peer: Peer,
     headers: HeaderMap,
 ) -> Json<Session> {
-    let way = app.way_from(peer);
-    let visit = match (&way, credentials::token(&headers, app.node_id())) {
-        (Way::LogIn(..), Some(token)) => app.door().by_token(token).await,
-        _ => None,
-    };
+    let visit = Box::pin(logged_in(&app, &peer, &headers))
+        .await
+        .ok()
+        .flatten();
+    let way = app.way_from(&peer, visit.as_ref().and_then(|visit| visit.method));
     Json(Session::of(
         &app,
         &way,
-        visit.and_then(|it| it.user.clone()),
+        visit.and_then(|visit| visit.user.clone()),
     ))
 }
 
@@ -83,12 +84,6 @@ pub(super) async fn log_in(
     peer: Peer,
     body: Body,
 ) -> Result<impl IntoResponse> {
-    let way = app.way_from(peer);
-    match way {
-        Way::Open(_) => return Err(ApiError::bad_input("this cluster has no logins")),
-        Way::Closed(reason) => return Err(ApiError::forbidden(reason)),
-        Way::LogIn(..) => {}
-    }
     let bytes = to_bytes(body, LOGIN_BYTES_MAX).await.unwrap_or_default();
     // The parser's own words might quote the password.
     let login: Login = serde_json::from_slice(&bytes).map_err(|_quoting| {
@@ -96,11 +91,14 @@ pub(super) async fn log_in(
             "a login has a user and a password, in at most {LOGIN_BYTES_MAX} bytes"
         ))
     })?;
-    let token = app.door().open_session(&app, peer, &login).await?;
+    let credentials = Credentials::of_password(&login.user, &login.password);
+    let way = app.way_from(&peer, Some(credentials.method));
+    way.check_accepts(Some(credentials.method))?;
+    let (token, visit) = app.door().open_session(&app, &peer, &credentials).await?;
     let cookie = credentials::set_cookie(app.node_id(), Some(&token), peer.is_encrypted);
     Ok((
         [(SET_COOKIE, cookie)],
-        Json(Session::of(&app, &way, Some(login.user))),
+        Json(Session::of(&app, &way, visit.user.clone())),
     ))
 }
 

@@ -136,7 +136,7 @@ async fn a_live_view_ends_with_its_session() {
 }
 
 #[tokio::test]
-async fn guessing_passwords_ends_after_ten() {
+async fn guessing_passwords_ends_after_ten_and_locks_out_no_open_session() {
     let (_dir, _server, http) = lone(FILE);
     let admin = basic(&http, "admin", "admin's");
     let at_once = futures_util::future::join_all((0..15).map(|_| admin.get("/metrics"))).await;
@@ -144,11 +144,103 @@ async fn guessing_passwords_ends_after_ten() {
         at_once.iter().all(|it| it.status == 200),
         "right passwords are no failures"
     );
-    let guess = basic(&http, "admin", "guessed");
-    let guesses = futures_util::future::join_all((0..15).map(|_| guess.get("/metrics"))).await;
+    let stale = basic(&http, "admin", "former");
+    for _ in 0..2 {
+        assert_eq!(
+            stale.get("/metrics").await.status,
+            401,
+            "a repeated password counts once"
+        );
+    }
+    let guessers: Vec<Http> = (0..14)
+        .map(|n| basic(&http, "admin", &format!("guess {n}")))
+        .collect();
+    let guesses =
+        futures_util::future::join_all(guessers.iter().map(|guesser| guesser.get("/metrics")))
+            .await;
     let count = |status| guesses.iter().filter(|it| it.status == status).count();
-    assert_eq!((count(401), count(429)), (10, 5));
-    assert_eq!(admin.get("/metrics").await.status, 429);
+    assert_eq!((count(401), count(429)), (9, 5));
+    assert_eq!(admin.get("/metrics").await.status, 200);
+    assert_eq!(
+        basic(&http, "ana", "wrong").get("/metrics").await.status,
+        401
+    );
+}
+
+#[tokio::test]
+async fn a_client_certificate_names_the_user_over_https_and_gets_only_that_users_permissions() {
+    let (issuer, stores) = (Issuer::new(), tempfile::TempDir::new().unwrap());
+    let store = |name: &str, pem: String| {
+        std::fs::write(stores.path().join(name), pem).unwrap();
+        stores.path().join(name).display().to_string()
+    };
+    let ca = store("ca.pem", issuer.pem());
+    let [node, admin, ana] =
+        ["node", "admin", "ana"].map(|name| store(name, issuer.issue_to(name, "localhost")));
+    let (_dir, mut server, http) = lone(&format!(
+        "listeners=SSL://localhost:0\nhttp.listeners=HTTPS://127.0.0.1:0\nssl.client.auth=required\n\
+         ssl.keystore.location={node}\nssl.truststore.location={ca}\nssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/\n\
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:node;User:admin"
+    ));
+    let port = server.address("SSL").port();
+    let connect = async |keystore: &str, acts_as: Option<&str>| {
+        let mut security = client::Security::default();
+        for (key, value) in [
+            ("security.protocol", "SSL"),
+            ("ssl.ca.location", &*ca),
+            ("ssl.certificate.location", keystore),
+            ("ssl.key.location", keystore),
+        ] {
+            security.set(key, value).unwrap();
+        }
+        if let Some(user) = acts_as {
+            security.impersonate(user);
+        }
+        client::Client::connect_with(
+            client::Config::new(vec![client::Address::new("localhost", port)]),
+            &security,
+        )
+        .await
+    };
+    let by_admin = Admin::new(connect(&admin, None).await.unwrap());
+    for topic in ["pagos", "secretos"] {
+        create(&by_admin, topic).await.unwrap();
+    }
+    grant(&by_admin, allow("ana", Operation::Describe, "pagos")).await;
+    connect(&ana, None).await.unwrap();
+    connect(&ana, Some("admin"))
+        .await
+        .expect_err("only super users act as others");
+
+    let https = |keystore: &str| {
+        let keys = [
+            ("ssl.truststore.location", &*ca),
+            ("ssl.keystore.location", keystore),
+        ];
+        let settings = Settings::read(|key| {
+            keys.iter()
+                .find(|(name, _)| *name == key)
+                .map(|(_, value)| *value)
+        });
+        http.clone()
+            .encrypted(Connector::new(&settings.unwrap()).unwrap())
+    };
+    assert_eq!(
+        https(&ana).get("/api/v1/session").await.json()["user"],
+        "ana"
+    );
+    assert_eq!(
+        server.wait_for("acts as another user")["user"],
+        "\"User:ana\""
+    );
+    let seen = https(&ana)
+        .until("/api/v1/partitions", |it| it.text().contains("pagos"))
+        .await;
+    assert!(!seen.text().contains("secretos"));
+    for path in ["/metrics", "/healthz/cluster"] {
+        assert_eq!(https(&ana).get(path).await.status, 403, "{path}");
+        https(&admin).until(path, |it| it.status == 200).await;
+    }
 }
 
 #[tokio::test]

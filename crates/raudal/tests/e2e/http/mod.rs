@@ -9,5 +9,5 @@ mod metrics;
 mod records;
 mod rest;
 mod schemas;
-mod support;
+pub(crate) mod support;
 mod topics;

@@ -19,8 +19,16 @@ impl Issuer {
 
     /// A key and a certificate for this host, for a keystore.
     pub(crate) fn issue(&self, host: &str) -> String {
+        self.issue_to("rcgen self signed cert", host)
+    }
+
+    /// The same with this common name.
+    pub(crate) fn issue_to(&self, common_name: &str, host: &str) -> String {
         let own = key();
-        let params = CertificateParams::new(vec![host.to_owned()]).expect("a name");
+        let mut params = CertificateParams::new(vec![host.to_owned()]).expect("a name");
+        params
+            .distinguished_name
+            .push(rcgen::DnType::CommonName, common_name);
         let certificate = params.signed_by(&own, &self.0).expect("a certificate");
         own.serialize_pem() + &certificate.pem()
     }
