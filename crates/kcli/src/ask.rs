@@ -15,7 +15,11 @@ pub(crate) async fn confirm(what: &str, interrupt: &CancellationToken) -> Result
         return Err(Failure::new(Exit::NotConfirmed, message)
             .hint("there is no terminal to ask on; to go ahead, add --yes"));
     }
-    write!(io::stderr().lock(), "{what}? [y/N] ")?;
+    write!(
+        io::stderr().lock(),
+        "{}? [y/N] ",
+        crate::output::printable(what, &['\n'])
+    )?;
     let Some(answer) = typed_line(interrupt).await? else {
         note("");
         return Err(Failure::new(

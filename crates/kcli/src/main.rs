@@ -22,6 +22,7 @@ mod failure;
 mod flags;
 mod group_records;
 mod items;
+mod local_system;
 mod machines;
 #[cfg(test)]
 mod manual;

@@ -33,7 +33,7 @@ impl Line {
 
     pub(crate) fn show(&self, text: &str) {
         if let Some(spinner) = &self.spinner {
-            return spinner.set_message(text.to_owned());
+            return spinner.set_message(crate::output::printable(text, &[]).into_owned());
         }
         let mut printed = self.printed.borrow_mut();
         let words = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "");

@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use client::{Security, Settings};
-use config::Properties;
+use config::{jaas_file, security_keys};
 
 use crate::failure::{Failure, Result};
 use crate::flags::{Global, parse_format};
+use crate::local_system::{LocalSystem, client_properties};
 use crate::output::Format;
 use crate::text_file::{self, NotUnicode};
 use crate::{quantity, when};
@@ -66,7 +67,7 @@ impl Sources {
             let value = quantity::config_value(key, &setting.value);
             let value = value.map_err(|error| Failure::usage(error).at(origin))?;
             let is_of_security = |key: &str| {
-                key == "security.protocol" || key.starts_with("ssl.") || key.starts_with("sasl.")
+                Security::KEYS.contains(&key) || key.starts_with("ssl.") || key.starts_with("sasl.")
             };
             let set = match is_of_security(key) {
                 true => security.set(key, &value),
@@ -77,6 +78,49 @@ impl Sources {
                 Err(error) => return Err(Failure::from(error).at(origin)),
                 Ok(()) => {}
             }
+        }
+        self.reject_unsupported(security)?;
+        self.apply_jaas_file(security)
+    }
+
+    /// An unknown key that decides about trust or identity is not ignored, even in a file that other clients share.
+    fn reject_unsupported(&self, security: &Security) -> Result {
+        let is_unsupported = |Setting { key, value, .. }: &&Setting| {
+            let matters = (key.starts_with("ssl.") && security.is_encrypted())
+                || (key.starts_with("sasl.") && security.has_login());
+            matters
+                && !Security::KEYS.contains(&&**key)
+                && !security_keys::may_be_ignored(key, value)
+        };
+        self.settings.iter().find(is_unsupported).map_or(
+            Ok(()),
+            |Setting { key, origin, .. }| {
+                let failure = Failure::usage(format!(
+                    "{key} is not supported, and a security setting is never ignored"
+                ));
+                Err(failure
+                    .at(origin)
+                    .hint("remove it, or give kcli a file of its own"))
+            },
+        )
+    }
+
+    /// As in Kafka's tools, the `KafkaClient` section of the JAAS file in `KAFKA_OPTS` counts if no setting names a user.
+    fn apply_jaas_file(&self, security: &mut Security) -> Result {
+        let last = |keys: &[&str]| {
+            self.settings
+                .iter()
+                .rfind(|setting| keys.contains(&&*setting.key))
+        };
+        let is_needed =
+            security.has_login() && last(&["sasl.jaas.config", "sasl.username"]).is_none();
+        let Some(mechanism) = last(&["sasl.mechanism", "sasl.mechanisms"]).filter(|_| is_needed)
+        else {
+            return Ok(());
+        };
+        let line = jaas_file::client_line(&mechanism.value, &LocalSystem);
+        if let Some(line) = line.map_err(|problem| Failure::usage(problem.to_string()))? {
+            security.set("sasl.jaas.config", &line)?;
         }
         Ok(())
     }
@@ -166,10 +210,7 @@ impl Sources {
 
     fn add_properties_file(&mut self, path: &Path) -> Result {
         let origin = path.display().to_string();
-        let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::usage)?;
-        let properties = Properties::parse(&text)
-            .map_err(|error| Failure::usage(format!("{origin}: {error}")))?;
-        for (key, value) in properties.iter() {
+        for (key, value) in client_properties(path)?.iter() {
             self.add(key, value, &origin, true);
         }
         Ok(())

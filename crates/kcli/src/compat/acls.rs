@@ -16,7 +16,7 @@ use super::options;
 use crate::ask;
 use crate::cmd::acl::check;
 use crate::failure::{Failure, Result};
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 
 /// List, add and remove rules of who may do what.
 #[derive(Debug, Parser)]
@@ -144,12 +144,12 @@ impl Options {
     async fn list(&self, admin: &Admin) -> Result {
         if self.principal.is_empty() {
             let rules = self.found(None, admin).await?;
-            return write_stdout(told("Current ACLs", &rules).as_bytes());
+            return print_text(&told("Current ACLs", &rules));
         }
         for name in &self.principal {
             let rules = self.found(Some(principal(name)?), admin).await?;
             let text = told("Current ACLs", &rules);
-            write_stdout(format!("ACLs for principal `{name}`\n{text}").as_bytes())?;
+            print_text(&format!("ACLs for principal `{name}`\n{text}"))?;
         }
         Ok(())
     }
@@ -179,7 +179,7 @@ impl Options {
                 "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
             ));
         }
-        write_stdout(told("Adding ACLs", &rules).as_bytes())?;
+        print_text(&told("Adding ACLs", &rules))?;
         let created = admin.create_acls(&rules).await.map_err(refused)?;
         created
             .into_iter()

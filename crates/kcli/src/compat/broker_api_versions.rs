@@ -9,7 +9,7 @@ use protocol::ApiKey;
 use super::cluster::Cluster;
 use super::{node, options};
 use crate::failure::Result;
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 /// Which requests each broker understands, in which versions.
 #[derive(Debug, Parser)]
@@ -29,7 +29,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
             }
             let versions = admin.api_versions(Some(described.broker.id)).await?;
             let lines = lines(&versions.ranges).join(",\n");
-            write_stdout(format!("{} -> (\n{lines}\n)\n", node::text(&described)).as_bytes())?;
+            print_text(&format!("{} -> (\n{lines}\n)\n", node::text(&described)))?;
         }
         Ok(())
     })

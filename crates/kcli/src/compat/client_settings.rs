@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Parser};
 use client::{Security, Settings};
-use config::Properties;
+use config::security_keys::{is_about_security, may_be_ignored};
 
 use crate::failure::{Failure, Result};
 use crate::flags::Global;
+use crate::local_system::client_properties;
 use crate::output::note;
-use crate::text_file::{self, NotUnicode};
 use crate::topics::property;
 
 /// The words by which kcli's own commands take these settings: `KEY=VALUE` as typed, then a key for each option. What
@@ -64,14 +64,16 @@ pub(super) fn of_file(path: Option<&Path>) -> Result<Vec<String>> {
     let Some(path) = path else {
         return Ok(Vec::new());
     };
-    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::usage)?;
-    let properties = Properties::parse(&text);
-    let properties =
-        properties.map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
-    Ok(properties
+    Ok(client_properties(path)?
         .iter()
+        .filter(|(key, value)| !key.starts_with("config.providers") && !is_inert(key, value))
         .map(|(key, value)| format!("{key}={value}"))
         .collect())
+}
+
+/// Whether this is a security key that the client lacks, and whose absence changes nothing.
+fn is_inert(key: &str, value: &str) -> bool {
+    is_about_security(key) && !Security::KEYS.contains(&key) && may_be_ignored(key, value)
 }
 
 /// The words by which kcli's own commands are told where the cluster is.

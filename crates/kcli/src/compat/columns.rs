@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use crate::output::printable;
+
 /// Lines with aligned columns. A column is at least as wide as `widths` says; one of no width, at the end, is not filled
 /// up.
 pub(super) fn lines(widths: &[usize], rows: &[Vec<String>]) -> Vec<String> {
@@ -19,7 +21,7 @@ pub(super) fn lines(widths: &[usize], rows: &[Vec<String>]) -> Vec<String> {
         let mut line = String::new();
         for (cell, width) in row.iter().zip(&widths) {
             let between = if line.is_empty() { "" } else { " " };
-            write!(line, "{between}{cell:<width$}").expect("a string takes all");
+            write!(line, "{between}{:<width$}", printable(cell, &[])).expect("a string takes all");
         }
         line
     };
@@ -36,7 +38,7 @@ pub(super) fn with_tabs<R: AsRef<[String]>>(rows: &[R]) -> String {
     let widths: Vec<usize> = (0..count).map(width).collect();
     let line = |row: &R| {
         let cells = row.as_ref().iter().zip(&widths);
-        let cells = cells.map(|(cell, width)| format!("{cell:<width$}\t"));
+        let cells = cells.map(|(cell, width)| format!("{:<width$}\t", printable(cell, &[])));
         cells.collect::<String>() + "\n"
     };
     rows.iter().map(line).collect()

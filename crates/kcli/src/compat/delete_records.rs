@@ -8,7 +8,7 @@ use clap::Parser;
 use super::cluster::Cluster;
 use super::{message, options, partition_file};
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 /// Delete the events of partitions below an offset.
 #[derive(Debug, Parser)]
@@ -38,7 +38,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     });
     let below = below.collect::<Result<Vec<_>>>()?;
     options.cluster.work(async |admin| {
-        write_stdout(b"Executing records delete operation\n")?;
+        print_text("Executing records delete operation\n")?;
         let results = admin.delete_records(&below).await?;
         let lines = results.into_iter().map(|(partition, result)| match result {
             Ok(start) => format!("partition: {partition}\tlow_watermark: {start}\n"),
@@ -48,6 +48,6 @@ pub(super) fn run(words: &[OsString]) -> Result {
             ),
         });
         let lines: String = lines.collect();
-        write_stdout(format!("Records delete operation completed:\n{lines}").as_bytes())
+        print_text(&format!("Records delete operation completed:\n{lines}"))
     })
 }

@@ -11,7 +11,7 @@ use super::cluster::Cluster;
 use super::topic_filter::TopicFilter;
 use super::{message, options};
 use crate::failure::{Failure, Result};
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 
 /// Show an offset of each partition: the next one, if nothing else is asked for.
 #[derive(Debug, Parser)]
@@ -87,7 +87,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
                 }
             }
         }
-        write_stdout(lines.into_values().collect::<String>().as_bytes())
+        print_text(&lines.into_values().collect::<String>())
     })
 }
 

@@ -10,7 +10,7 @@ use types::{ErrorCode, TopicPartition};
 use super::cluster::Cluster;
 use super::{message, options, partition_file};
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 /// Have leaders elected.
 #[derive(Debug, Parser)]
@@ -111,7 +111,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
                 "Error completing leader election ({name}) for partition: {partition}: {why}\n"
             );
         }
-        write_stdout(text.as_bytes())?;
+        print_text(&text)?;
         match failed.len() {
             0 => Ok(()),
             count => Err(Failure::failed(format!(

@@ -5,7 +5,7 @@ use types::ErrorCode;
 
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::{note_hints, write_stdout};
+use crate::output::{note_hints, print_text};
 
 /// The errors that tools show with the class of Java's exception, since brokers send no words for them: code, class and
 /// the words that Kafka's client has.
@@ -125,7 +125,7 @@ fn known(code: ErrorCode) -> Option<&'static (ErrorCode, &'static str, &'static 
 
 /// Tells a failure on standard output, where some of Kafka's tools do. `command` is what they call themselves there.
 pub(super) fn told_on_stdout(command: &str, failure: &Failure) -> Result<Failure> {
-    write_stdout(format!("Error while executing {command} {failure}\n").as_bytes())?;
+    print_text(&format!("Error while executing {command} {failure}\n"))?;
     note_hints(failure);
     Ok(Failure::reported(Exit::Failed))
 }

@@ -11,7 +11,7 @@ use types::{Clock as _, SystemClock};
 use super::cluster::Cluster;
 use super::{columns, options};
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 /// Show the quorum that keeps the cluster's metadata.
 #[derive(Debug, Parser)]
@@ -92,7 +92,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
             true => status(admin).await?,
             false => replication(&admin.describe_quorum().await?, describe.human_readable),
         };
-        write_stdout(text.as_bytes())
+        print_text(&text)
     })
 }
 

@@ -12,7 +12,7 @@ use clap::{Arg, Command, Parser};
 use super::names::KAFKA_VERSION;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 use crate::removed_options;
 
 /// What word processors and web pages make of two dashes.
@@ -125,7 +125,7 @@ fn refuse_removed(command: &Command, name: &str, value: Option<&str>) -> Result 
     match name {
         _ if is_known => Ok(()),
         "version" => {
-            write_stdout(format!("{KAFKA_VERSION}\n").as_bytes())?;
+            print_text(&format!("{KAFKA_VERSION}\n"))?;
             Err(Failure::reported(Exit::Ok))
         }
         "zookeeper" => Err(removed_options::zookeeper()),

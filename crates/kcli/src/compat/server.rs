@@ -14,7 +14,7 @@ use super::zookeeper::{self, ZooKeeperTranslation};
 use crate::cmd::dev;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 use crate::text_file::{self, NotUnicode};
 
 /// Words after which the program is no server.
@@ -73,7 +73,7 @@ fn start_server(kind: &ServerKind, words: &[OsString]) -> Result {
             ));
             return Err(Failure::reported(Exit::Failed));
         }
-        Some("--version") => return write_stdout(format!("{KAFKA_VERSION}\n").as_bytes()),
+        Some("--version") => return print_text(&format!("{KAFKA_VERSION}\n")),
         Some(_) => {}
     }
     let command = (kind.command)(words)?;
@@ -230,7 +230,7 @@ fn stop_servers(kind: &ServerKind, words: &[OsString]) -> Result {
     }
     let servers = servers(Path::new("/proc"), kind)?;
     if servers.is_empty() {
-        write_stdout(format!("No {} server to stop\n", kind.name).as_bytes())?;
+        print_text(&format!("No {} server to stop\n", kind.name))?;
         return Err(Failure::reported(Exit::Failed));
     }
     for server in servers {

@@ -8,7 +8,7 @@ use types::Uuid;
 
 use super::{options, server};
 use crate::failure::{Failure, Result};
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 
 /// Prepare the data directories of a node.
 #[derive(Debug, Parser)]
@@ -73,7 +73,7 @@ struct Others {
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse_plain(words)?;
     let (verb, instead) = match options.command {
-        Command::RandomUuid => return write_stdout(format!("{}\n", random()).as_bytes()),
+        Command::RandomUuid => return print_text(&format!("{}\n", random())),
         Command::Format(format) => return server::become_server(&format.into_words()),
         Command::Info(_) => (
             "info",

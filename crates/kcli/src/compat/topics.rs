@@ -19,7 +19,7 @@ use super::topic_filter::TopicFilter;
 use super::{node, options};
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 use crate::topics::{key_value, wait_until};
 
 /// Create, list, describe, change and delete topics.
@@ -129,7 +129,7 @@ impl Options {
             Action { describe: true, .. } => self.describe(admin).await,
             _ => {
                 let names = self.chosen(admin).await?;
-                write_stdout(format!("{}\n", names.join("\n")).as_bytes())
+                print_text(&format!("{}\n", names.join("\n")))
             }
         }
     }
@@ -143,8 +143,8 @@ impl Options {
         let name = self.topic();
         let topic = self.new_topic()?;
         if name.contains(['.', '_']) {
-            write_stdout(
-                b"WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could \
+            print_text(
+                "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could \
                 collide. To avoid issues it is best to use either, but not both.\n",
             )?;
         }
@@ -168,7 +168,7 @@ impl Options {
             topic.is_some_and(|it| it.partitions.iter().all(|p| p.has_leader()))
         };
         wait_until(admin.client(), name, has_leaders).await;
-        write_stdout(format!("Created topic {name}.\n").as_bytes())
+        print_text(&format!("Created topic {name}.\n"))
     }
 
     fn new_topic(&self) -> Result<NewTopic> {
@@ -299,7 +299,7 @@ impl Options {
                 wanted.for_each(|partition| described.tell(partition, &brokers, &mut text));
             }
         }
-        write_stdout(text.as_bytes())
+        print_text(&text)
     }
 
     async fn with_id(&self, admin: &Admin, id: &str) -> Result<Vec<String>> {

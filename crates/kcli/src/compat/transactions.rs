@@ -12,7 +12,7 @@ use types::{Clock as _, Offset, ProducerIdAndEpoch, SystemClock, TopicPartition}
 use super::cluster::Cluster;
 use super::{columns, options};
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 use crate::topics;
 
 /// Look at transactions and producers, and abort transactions that hang.
@@ -284,5 +284,5 @@ fn or_none(number: Option<i64>) -> String {
 fn print(titles: &str, rows: impl IntoIterator<Item = Vec<String>>) -> Result {
     let titles = titles.split(' ').map(str::to_owned).collect();
     let rows: Vec<Vec<String>> = std::iter::once(titles).chain(rows).collect();
-    write_stdout(columns::with_tabs(&rows).as_bytes())
+    print_text(&columns::with_tabs(&rows))
 }

@@ -1,5 +1,6 @@
 //! Comma-separated values as in RFC 4180.
 
+use super::escape::inert_field;
 use super::{Page, Table};
 
 /// A table with or without its header line.
@@ -30,8 +31,9 @@ fn push_line<'a>(fields: impl Iterator<Item = &'a str>, text: &mut String) {
 }
 
 fn quoted(field: &str) -> String {
+    let field = inert_field(field);
     match field.contains(['"', ',', '\n', '\r']) {
         true => format!("\"{}\"", field.replace('"', "\"\"")),
-        false => field.to_owned(),
+        false => field.into_owned(),
     }
 }

@@ -5,6 +5,7 @@
 
 mod color;
 mod csv;
+mod escape;
 mod facts;
 mod format;
 mod page;
@@ -20,6 +21,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value, json};
 
 pub(crate) use color::{ColorChoice, Tone};
+pub(crate) use escape::printable;
 pub(crate) use facts::Facts;
 pub(crate) use format::{Format, Output};
 pub(crate) use page::Page;
@@ -96,6 +98,14 @@ pub(crate) fn write_stdout(bytes: &[u8]) -> Result {
         .map_err(|error| closed_pipe(&error))
 }
 
+/// Writes text that may have names from clients to standard output, with control characters escaped.
+///
+/// # Errors
+/// As [`write_stdout`].
+pub(crate) fn print_text(text: &str) -> Result {
+    write_stdout(printable(text, &['\n', '\t']).as_bytes())
+}
+
 /// The failure for an error of standard output. A closed pipe ends the program with exit code 0: the reader, such as
 /// `head`, needs no more.
 pub(crate) fn closed_pipe(error: &io::Error) -> Failure {
@@ -124,7 +134,11 @@ pub(crate) fn check_reader() -> Result {
 
 /// Prints a line to standard error, and ignores failures.
 pub(crate) fn note(line: &str) {
-    drop(writeln!(io::stderr().lock(), "{line}"));
+    drop(writeln!(
+        io::stderr().lock(),
+        "{}",
+        printable(line, &['\n', '\t'])
+    ));
 }
 
 /// Prints what can be done about a failure, below the failure itself.

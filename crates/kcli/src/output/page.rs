@@ -1,5 +1,6 @@
 //! The output for people: facts and tables under titles.
 
+use super::escape::printable;
 use super::{Cell, Output, Table, color};
 use crate::failure::Result;
 
@@ -101,7 +102,7 @@ impl Page {
                 Section::Facts(facts) => push_facts(facts, output, &mut text),
                 Section::Table(table) => text.push_str(&table.text(output)?),
                 Section::Title(title) => {
-                    text.push_str(&color::bold(title, output.is_colored));
+                    text.push_str(&color::bold(&printable(title, &[]), output.is_colored));
                     text.push('\n');
                 }
                 Section::Text(plain) => text.push_str(plain),
@@ -118,7 +119,7 @@ fn push_facts(facts: &[(&'static str, Cell)], output: &Output, text: &mut String
         .max()
         .unwrap_or(0);
     for (label, cell) in facts {
-        let value = color::paint(cell.shown(output), cell.tone, output.is_colored);
+        let value = color::paint(&cell.shown(output), cell.tone, output.is_colored);
         text.push_str(format!("{label:width$}  {value}").trim_end());
         text.push('\n');
     }

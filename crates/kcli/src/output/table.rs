@@ -1,10 +1,12 @@
 //! Tables with aligned columns.
 
+use std::borrow::Cow;
 use std::path::Path;
 
 use serde_json::Value;
 
 use super::color::{Tone, paint};
+use super::escape::printable;
 use super::format::{Format, Output};
 use super::wrap::{self, Widths, length, longest_word};
 use crate::failure::{Failure, Result};
@@ -97,9 +99,9 @@ impl Cell {
     }
 
     /// The text to show: the readable one on terminals.
-    pub(super) fn shown(&self, output: &Output) -> &str {
+    pub(super) fn shown(&self, output: &Output) -> Cow<'_, str> {
         let readable = self.readable.as_deref().filter(|_| output.width.is_some());
-        readable.unwrap_or(&self.text)
+        printable(readable.unwrap_or(&self.text), &[])
     }
 
     /// A list with commas between, `-` if empty.
@@ -171,7 +173,10 @@ impl Table {
     pub(crate) fn names(&self) -> String {
         let mut names = self.names.clone();
         names.dedup();
-        names.iter().map(|name| format!("{name}\n")).collect()
+        names
+            .iter()
+            .map(|name| format!("{}\n", printable(name, &[])))
+            .collect()
     }
 
     /// The columns that `--columns` names, or those of the format.
@@ -228,8 +233,8 @@ impl Table {
                 false => 0,
             };
             let cells = || self.rows.iter().filter_map(|row| row.get(i));
-            let natural = cells().map(|cell| length(cell.shown(output))).max();
-            let least = cells().map(|cell| longest_word(cell.shown(output))).max();
+            let natural = cells().map(|cell| length(&cell.shown(output))).max();
+            let least = cells().map(|cell| longest_word(&cell.shown(output))).max();
             Widths {
                 natural: natural.unwrap_or(0).max(header),
                 least: least.unwrap_or(0).max(header),
@@ -246,10 +251,12 @@ impl Table {
     /// Appends a row, on as many lines as its longest cell needs.
     fn push_row(&self, row: &[Cell], widths: &[usize], output: &Output, text: &mut String) {
         let cells = row.iter().zip(widths);
-        let cells = cells.map(|(cell, width)| match length(cell.shown(output)) <= *width {
-            true => vec![cell.shown(output).to_owned()],
-            false => wrap::lines(cell.shown(output), *width),
-        });
+        let cells = cells.map(
+            |(cell, width)| match length(&cell.shown(output)) <= *width {
+                true => vec![cell.shown(output).into_owned()],
+                false => wrap::lines(&cell.shown(output), *width),
+            },
+        );
         let cells: Vec<Vec<String>> = cells.collect();
         for line in 0..cells.iter().map(Vec::len).max().unwrap_or(1) {
             let parts = cells

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use client::{Address, Config, IsolationLevel, Security};
 use config::Properties;
+use config::security_keys::may_be_ignored;
 use types::SCHEMAS_TOPIC;
 
 use super::names::{Naming, Renamed};
@@ -270,6 +271,25 @@ fn notes(reader: &Reader<'_>, aliases: &[String]) -> Result<Vec<String>, Wrong> 
                 aliases[1]
             );
             return Err(Wrong::new(key, reason));
+        }
+        let unprefixed = aliases
+            .iter()
+            .find_map(|alias| key.strip_prefix(alias)?.strip_prefix('.'))
+            .unwrap_or(key);
+        let unprefixed = ["consumer.", "producer.", "admin."]
+            .iter()
+            .find_map(|role| unprefixed.strip_prefix(role))
+            .unwrap_or(unprefixed);
+        let security_key =
+            Some(unprefixed).filter(|name| name.starts_with("ssl.") || name.starts_with("sasl."));
+        if security_key.is_some_and(|name| {
+            !Security::KEYS.contains(&name)
+                && !may_be_ignored(name, reader.properties.get(key).unwrap_or_default())
+        }) {
+            return Err(Wrong::new(
+                key,
+                "is not supported, and a security setting is never ignored; remove it",
+            ));
         }
         notes.extend(match meant {
             _ if key.starts_with("config.providers") => None,

@@ -5,6 +5,7 @@ use std::path::Path;
 use config::Properties;
 use config::providers::{self, System};
 use config::server::MIRROR_PREFIX;
+use config::server::Problem;
 
 use super::{Settings, Wrong};
 
@@ -79,5 +80,32 @@ fn read(path: &Path, system: &dyn System) -> Result<Properties, Wrong> {
     let mut properties = Properties::parse(&text).map_err(|error| wrong(error.to_string()))?;
     let resolved = providers::resolve(&mut properties, system);
     resolved.map_err(|problems| wrong(problems.to_string()))?;
+    apply_jaas_file(&mut properties, system).map_err(|problem| wrong(problem.to_string()))?;
     Ok(properties)
+}
+
+/// As in MirrorMaker, a cluster whose keys name no user logs in with `KafkaClient` of the JAAS file in `KAFKA_OPTS`.
+fn apply_jaas_file(properties: &mut Properties, system: &dyn System) -> Result<(), Problem> {
+    let aliases = properties.get("clusters").unwrap_or_default().to_owned();
+    for alias in aliases.split(',').map(str::trim) {
+        let get = |key: &str| {
+            let roles = ["", "consumer.", "producer.", "admin."];
+            let own = roles
+                .iter()
+                .find_map(|role| properties.get(&format!("{alias}.{role}{key}")));
+            own.or_else(|| properties.get(key))
+        };
+        let has_sasl = get("security.protocol")
+            .is_some_and(|protocol| protocol.to_uppercase().contains("SASL"));
+        let is_needed = has_sasl
+            && get("sasl.jaas.config")
+                .or_else(|| get("sasl.username"))
+                .is_none();
+        if let Some(mechanism) = get("sasl.mechanism").filter(|_| is_needed)
+            && let Some(line) = config::jaas_file::client_line(mechanism, system)?
+        {
+            properties.set(format!("{alias}.sasl.jaas.config"), line);
+        }
+    }
+    Ok(())
 }

@@ -32,7 +32,7 @@ impl Wrong {
 
 /// A file, and the keys that were asked for.
 pub(super) struct Reader<'a> {
-    properties: &'a Properties,
+    pub(super) properties: &'a Properties,
     asked: RefCell<BTreeSet<String>>,
 }
 

@@ -44,14 +44,7 @@ fn text(text: &str, width: usize) -> Fact {
 
 /// Names and values are other users' text: none may move the cursor, or pose as a row of its own.
 fn printable(text: &str, width: usize) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for char in text.chars() {
-        match char.is_control() {
-            true => shown.extend(char.escape_default()),
-            false => shown.push(char),
-        }
-    }
-    format!("{shown:width$}")
+    format!("{:width$}", crate::output::printable(text, &[]))
 }
 
 const fn tone(severity: Severity) -> Tone {

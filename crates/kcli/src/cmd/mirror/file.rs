@@ -1,17 +1,13 @@
 //! The file of a mirror, and the flows of it that a command is about.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
-use config::providers::System;
 use mirror::settings::{Flow, Settings};
 
 use crate::context::Context;
 use crate::failure::{Failure, Result};
-use crate::text_file;
-
-/// Far more than any configuration needs. A path may lead to a device that never ends.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
+use crate::local_system::LocalSystem;
 
 /// A file, and some of its flows.
 #[derive(Debug, Args)]
@@ -30,7 +26,7 @@ pub(crate) struct Flows {
 impl Flows {
     /// All flows of the file, enabled or not.
     pub(super) fn read(&self, context: &Context) -> Result<Settings> {
-        let settings = Settings::of_file(&self.file, &Machine);
+        let settings = Settings::of_file(&self.file, &LocalSystem);
         let mut settings = settings.map_err(|wrong| Failure::usage(wrong.to_string()))?;
         let mut aliases: Vec<&str> = settings.flows.iter().map(|it| &*it.source.alias).collect();
         aliases.dedup();
@@ -67,23 +63,5 @@ impl Flows {
             return Err(failure.hint(format!("enabled: {}", names.join(", "))));
         }
         Ok(chosen)
-    }
-}
-
-/// This machine's environment and files, for the file and its placeholders.
-struct Machine;
-
-impl System for Machine {
-    fn variable(&self, name: &str) -> Option<String> {
-        std::env::var(name).ok()
-    }
-
-    fn file(&self, path: &Path) -> Result<Vec<u8>, String> {
-        let bytes = text_file::read_within(path, FILE_BYTES_MAX).map_err(|it| it.to_string())?;
-        bytes.ok_or_else(|| format!("it has more than {FILE_BYTES_MAX} bytes"))
-    }
-
-    fn real_path(&self, path: &Path) -> Option<PathBuf> {
-        path.canonicalize().ok()
     }
 }

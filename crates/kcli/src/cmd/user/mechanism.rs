@@ -17,7 +17,7 @@ pub(crate) fn parse(text: &str) -> Result<Hash, String> {
         Some(Mechanism::OAuthBearer) => {
             Err("users of OAUTHBEARER are those of the identity provider".to_owned())
         }
-        None => Err("know SCRAM-SHA-512 and SCRAM-SHA-256".to_owned()),
+        Some(Mechanism::External) | None => Err("know SCRAM-SHA-512 and SCRAM-SHA-256".to_owned()),
     }
 }
 

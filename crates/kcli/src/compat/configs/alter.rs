@@ -10,7 +10,7 @@ use super::entity::{self, Entities, Quoted, resource};
 use crate::cmd::user::parse_mechanism;
 use crate::compat::message::refused;
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 /// How often a password is hashed, if nothing else is said: as with Kafka's tool.
 const ITERATIONS: i32 = 4096;
@@ -37,7 +37,7 @@ pub(super) async fn run(entities: &Entities, changes: &[Change], admin: &Admin) 
         "" => format!("Completed updating default config for {word}s in the cluster.\n"),
         name => format!("Completed updating config for {word} {name}.\n"),
     };
-    write_stdout(told.as_bytes())
+    print_text(&told)
 }
 
 fn nameless() -> Failure {

@@ -14,7 +14,7 @@ use super::entity::{Entities, Quoted, resource};
 use crate::cmd::user::mechanism_name;
 use crate::compat::message::refused;
 use crate::failure::Result;
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 /// Shows configs, or quotas and passwords.
 pub(super) async fn run(entities: &Entities, all: bool, admin: &Admin) -> Result {
@@ -34,7 +34,7 @@ pub(super) async fn run(entities: &Entities, all: bool, admin: &Admin) -> Result
             quotas(quoted, admin).await? + &passwords(quoted, admin).await?
         }
     };
-    write_stdout(text.as_bytes())
+    print_text(&text)
 }
 
 /// All of a kind; of brokers, the default, too.

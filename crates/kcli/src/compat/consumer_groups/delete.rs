@@ -7,7 +7,7 @@ use crate::cmd::group::topic_part;
 use crate::compat::columns::{self, row};
 use crate::compat::message::{self, refused_with_class as refused};
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 use crate::topics::partitions;
 
 /// Deletes groups with all their offsets.
@@ -32,7 +32,7 @@ pub(super) async fn groups(groups: &[String], admin: &Admin) -> Result {
              {deleted}\n"
         ),
     };
-    write_stdout(told.as_bytes())
+    print_text(&told)
 }
 
 /// Deletes what a group has committed for topics.
@@ -84,7 +84,7 @@ pub(super) async fn offsets(groups: &[String], topics: &[String], admin: &Admin)
     // The last column has one width, however long an error is.
     rows.insert(0, row(["TOPIC", "PARTITION", "STATUS         "]));
     let table = columns::lines(&[15, 10, 0], &rows).join("\n");
-    write_stdout(format!("{told}\n{table}\n").as_bytes())
+    print_text(&format!("{told}\n{table}\n"))
 }
 
 fn status(result: Result<(), &client::Error>) -> String {

@@ -10,7 +10,7 @@ use types::TopicPartition;
 use crate::compat::columns::{self, or_dash, row};
 use crate::compat::message::refused_with_class as refused;
 use crate::failure::Result;
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 
 /// How far groups have read.
 pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> Result {
@@ -221,5 +221,8 @@ fn print(widths: &[usize], mut rows: Vec<Vec<String>>, left_out: Option<usize>) 
         widths.remove(column);
         rows.iter_mut().for_each(|row| drop(row.remove(column)));
     }
-    write_stdout(format!("\n{}\n", columns::lines(&widths, &rows).join("\n")).as_bytes())
+    print_text(&format!(
+        "\n{}\n",
+        columns::lines(&widths, &rows).join("\n")
+    ))
 }

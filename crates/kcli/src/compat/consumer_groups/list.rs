@@ -7,7 +7,7 @@ use client::admin::{GroupFilter, GroupType, ListedGroup};
 use crate::compat::columns;
 use crate::compat::message::refused_with_class as refused;
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 
 const STATES: [&str; 7] = [
     "Dead",
@@ -61,9 +61,9 @@ pub(super) async fn run(shown: &Shown, admin: &Admin) -> Result {
     if shown.state.is_none() && shown.kind.is_none() {
         let names: String = groups
             .iter()
-            .map(|group| format!("{}\n", group.group_id))
+            .map(|group| format!("{}\n", crate::output::printable(&group.group_id, &[])))
             .collect();
-        return write_stdout(names.as_bytes());
+        return print_text(&names);
     }
     let row = |name: &str, kind: &str, state: &str| {
         let optional = [(&shown.kind, kind), (&shown.state, state)];
@@ -90,7 +90,7 @@ pub(super) async fn run(shown: &Shown, admin: &Admin) -> Result {
         .max()
         .unwrap_or(0);
     let lines = columns::lines(&[longest.max(15) + MARGIN, 20, 20], &rows);
-    write_stdout(format!("{}\n", lines.join("\n")).as_bytes())
+    print_text(&format!("{}\n", lines.join("\n")))
 }
 
 /// Groups of consumers, by name: not those of Kafka Connect and the like.

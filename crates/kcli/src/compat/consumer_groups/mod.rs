@@ -20,7 +20,7 @@ use regex::Regex;
 use super::cluster::Cluster;
 use super::options;
 use crate::failure::{Failure, Result};
-use crate::output::write_stdout;
+use crate::output::print_text;
 use list::Shown;
 
 /// List, describe and delete consumer groups, and set where they go on.
@@ -88,7 +88,7 @@ pub(in crate::compat) fn run(words: &[OsString]) -> Result {
             Ok(_) => format!("The regular expression `{regex}` is valid.\n"),
             Err(error) => format!("The regular expression `{regex}` is invalid: {error}.\n"),
         };
-        return write_stdout(told.as_bytes());
+        return print_text(&told);
     }
     let needs_group = !options.action.list && !options.all_groups;
     if needs_group && options.group.is_empty() {
@@ -123,10 +123,9 @@ impl Options {
             _ => delete::offsets(&self.groups(admin).await?, &self.topic, admin).await,
         };
         match done {
-            Err(failure) if failure.kafka.is_some() => write_stdout(
-                format!("\nError: Executing consumer group command failed due to {failure}\n")
-                    .as_bytes(),
-            ),
+            Err(failure) if failure.kafka.is_some() => print_text(&format!(
+                "\nError: Executing consumer group command failed due to {failure}\n"
+            )),
             done => done,
         }
     }

@@ -12,7 +12,7 @@ use crate::compat::client_settings;
 use crate::compat::columns::{self, row};
 use crate::compat::message::{self, refused_with_class as refused};
 use crate::failure::{Failure, Result};
-use crate::output::{note, write_stdout};
+use crate::output::{note, print_text};
 
 /// Where to, and whether to do it.
 #[derive(Debug, Args)]
@@ -84,7 +84,7 @@ impl Reset {
                 let told = format!(
                     "\nError: Assignments can only be reset if the group '{group}' is {why}\n"
                 );
-                write_stdout(told.as_bytes())?;
+                print_text(&told)?;
                 continue;
             }
             let planned = self.plan(group, topics, &place, admin).await?;
@@ -132,9 +132,9 @@ impl Reset {
         for late in planned.iter().filter(|it| it.is_after_all_events) {
             let (topic, index) = (&late.partition.topic, late.partition.partition);
             let why = "is empty. Falling back to latest known offset.";
-            write_stdout(
-                format!("\nWarn: Partition {index} from topic {topic} {why}\n").as_bytes(),
-            )?;
+            print_text(&format!(
+                "\nWarn: Partition {index} from topic {topic} {why}\n"
+            ))?;
         }
         Ok(planned)
     }
@@ -153,13 +153,14 @@ impl Reset {
             let lines = plans
                 .iter()
                 .map(|plan| fields(plan)[usize::from(is_for_one)..].join(",") + "\n");
-            return write_stdout(format!("{}\n", lines.collect::<String>()).as_bytes());
+            return print_text(&format!("{}\n", lines.collect::<String>()));
         }
         let mut rows = vec![row(["GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"])];
         rows.extend(plans.iter().map(fields));
-        write_stdout(
-            format!("\n{}\n", columns::lines(&[15, 15, 10, 0], &rows).join("\n")).as_bytes(),
-        )
+        print_text(&format!(
+            "\n{}\n",
+            columns::lines(&[15, 15, 10, 0], &rows).join("\n")
+        ))
     }
 }
 

@@ -47,10 +47,11 @@ const HARMLESS_ENDS: &[&str] = &[
 pub(super) fn is_secret(name: &str) -> bool {
     let name = name.to_lowercase();
     let dotted = name.replace('_', ".");
-    // A setting of one listener: listener.name.internal.ssl.key.password.
-    let parts = || (0..dotted.len()).filter(|at| *at == 0 || dotted.as_bytes()[at - 1] == b'.');
-    let mut keys = parts().filter_map(|at| config::key(Scope::Broker, &dotted[at..]));
-    if keys.any(config::Key::is_sensitive) {
+    // `user_NAME` is an option of a JAAS line, with that user's password.
+    if known_keys(&dotted).any(config::Key::is_sensitive)
+        || name.starts_with("user_")
+        || dotted.ends_with("key.pem")
+    {
         return true;
     }
     let plain: String = name.chars().filter(|c| c.is_alphanumeric()).collect();
@@ -58,14 +59,42 @@ pub(super) fn is_secret(name: &str) -> bool {
     WORDS.iter().any(|word| plain.contains(word)) && !HARMLESS_ENDS.contains(&last)
 }
 
-/// A properties file without its secrets and its comments, which may have some, too.
+/// The broker's keys that this name ends with, as `listener.name.internal.ssl.key.password` ends with `ssl.key.password`.
+fn known_keys(name: &str) -> impl Iterator<Item = &'static config::Key> {
+    let starts = name.match_indices('.').map(|(at, _)| at + 1);
+    [0].into_iter()
+        .chain(starts)
+        .filter_map(|at| config::key(Scope::Broker, &name[at..]))
+}
+
+/// A properties file without its secrets and its comments, which may have some, too. The rest of a line that was cut
+/// looks like a setting with an unknown key, and a line that was joined to another ends up in its value.
 pub(super) fn properties(text: &str) -> String {
     match Properties::parse(text) {
-        Ok(properties) => pairs(properties.iter()),
+        Ok(properties) => properties.iter().map(property).collect(),
         Err(error) => format!(
             "# not shown, because it cannot be read: {}\n",
             hide(&error.to_string())
         ),
+    }
+}
+
+fn property((name, value): (&str, &str)) -> String {
+    static KEY_SHAPE: LazyLock<Regex> = LazyLock::new(|| regex(r"^[a-z]+(\.[a-z0-9_-]+){2,}$"));
+    let is_of_client =
+        client::Settings::KEYS.contains(&name) || client::Security::KEYS.contains(&name);
+    let is_known = is_of_client
+        || config::key(Scope::Broker, name).is_some()
+        || (KEY_SHAPE.is_match(name) && known_keys(name).next().is_some());
+    if !is_known && (value.is_empty() || !KEY_SHAPE.is_match(name)) {
+        return "# a line with an unknown key is not shown\n".to_owned();
+    }
+    if !is_known || is_secret(name) {
+        return format!("{name}={HIDDEN}\n");
+    }
+    match hide(value).split_once(HIDDEN) {
+        Some((before, after)) if !after.starts_with('@') => format!("{name}={before}{HIDDEN}\n"),
+        _ => format!("{name}={}\n", hide(value)),
     }
 }
 
@@ -169,7 +198,7 @@ mod tests {
                     some.url=https://ana:s3cret@host/x\nx.y=password=s3cret, b=1\n";
         let shown = properties(file);
         assert!(
-            shown.contains("node.id=3\n") && shown.contains("b=1"),
+            shown.contains("node.id=3\n") && shown.contains("unknown key"),
             "{shown}"
         );
         assert!(!shown.contains("s3cret"), "{shown}");
@@ -205,5 +234,24 @@ mod tests {
         }
         let harmless = "2026-01-01T10:00:00Z INFO started node_id=1 listeners=PLAINTEXT://a:9092";
         assert_eq!(hide(harmless), harmless);
+    }
+
+    #[test]
+    fn no_cut_or_join_of_a_line_shows_a_secret() {
+        let file = "log.dirs=/data\nssl.key.password=QQQQ ZZZZ\nlistener.name.a.plain.sasl.jaas.config=a.PlainLoginModule required \\\n  \
+                    password=\"QQQQ ZZZZ\" \\\n  user_app=\"QQQQ ZZZZ\" user_etl=QQQQ;\nnode.id=1\n";
+        assert!(properties(file).contains("log.dirs=/data\n"));
+        for at in 0..file.len() {
+            let (before, after) = file.split_at(at);
+            for changed in [
+                format!("{before}\n{after}"),
+                format!("{before}\\{after}"),
+                format!("{before} {after}"),
+                format!("{before}{}", &after[1..]),
+            ] {
+                let shown = properties(&changed);
+                assert!(!shown.contains(['Q', 'Z']), "{changed}\n{shown}");
+            }
+        }
     }
 }

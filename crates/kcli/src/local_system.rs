@@ -1,0 +1,43 @@
+//! This machine's environment and files, for config providers and JAAS files.
+
+use std::path::{Path, PathBuf};
+
+use config::Properties;
+use config::providers::{self, System};
+
+use crate::failure::{Failure, Result};
+use crate::text_file::{self, NotUnicode};
+
+/// Far more than any configuration needs. A path may lead to a device that never ends.
+const FILE_BYTES_MAX: u64 = 1024 * 1024;
+
+pub(crate) struct LocalSystem;
+
+impl System for LocalSystem {
+    fn variable(&self, name: &str) -> Option<String> {
+        std::env::var(name).ok()
+    }
+
+    fn file(&self, path: &Path) -> Result<Vec<u8>, String> {
+        let bytes =
+            text_file::read_within(path, FILE_BYTES_MAX).map_err(|error| error.to_string())?;
+        bytes.ok_or_else(|| format!("it has more than {FILE_BYTES_MAX} bytes"))
+    }
+
+    fn real_path(&self, path: &Path) -> Option<PathBuf> {
+        path.canonicalize().ok()
+    }
+}
+
+/// Reads a client's properties file, and resolves the placeholders of its `config.providers` in the keys that kcli uses.
+pub(crate) fn client_properties(path: &Path) -> Result<Properties> {
+    let invalid =
+        |error: &dyn std::fmt::Display| Failure::usage(format!("{}: {error}", path.display()));
+    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::usage)?;
+    let mut properties = Properties::parse(&text).map_err(|error| invalid(&error))?;
+    let is_used =
+        |key: &str| client::Settings::KEYS.contains(&key) || client::Security::KEYS.contains(&key);
+    providers::resolve_for_client(&mut properties, &LocalSystem, is_used)
+        .map_err(|problem| invalid(&problem))?;
+    Ok(properties)
+}
