@@ -38,6 +38,12 @@ impl<'a> Guard<'a> {
         self.0.is_none()
     }
 
+    /// The caller's principal, or `None` without an authorizer.
+    #[must_use]
+    pub fn principal(self) -> Option<&'a Principal> {
+        self.0.map(|caller| caller.principal)
+    }
+
     /// Whether they may do this.
     #[must_use]
     pub fn may(self, operation: Operation, resource: ResourceKind, name: &str) -> bool {
