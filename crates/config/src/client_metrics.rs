@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use regex_lite::{Regex, RegexBuilder};
+use patterns::{CompiledPattern, PatternBudget, PatternSyntax};
 
 use crate::invalid::Invalid;
 use crate::key::Scope;
@@ -16,8 +16,10 @@ const MATCH: &str = "match";
 /// Subscriptions of a cluster, and of one request. The controller compiles a request's patterns between two heartbeats,
 /// and every broker compiles all of them before it shows a change.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
-/// Memory of one compiled pattern: enough for several hundred characters.
-const PATTERN_BYTES_MAX: usize = 32 << 10;
+/// For compiling the patterns of one new subscription: enough for about 2,000 characters.
+const COMPILE_STEPS: usize = 32_000;
+/// For matching one client against one subscription.
+const MATCH_STEPS: usize = 20_000;
 /// Patterns of one subscription. There are six selectors.
 const PATTERNS_MAX: usize = 16;
 
@@ -59,7 +61,7 @@ pub struct Subscription {
     pub metrics: Arc<[String]>,
     /// `interval.ms`.
     pub interval: Duration,
-    patterns: Vec<(Selector, Regex)>,
+    patterns: Arc<[(Selector, CompiledPattern)]>,
 }
 
 impl Subscription {
@@ -76,53 +78,52 @@ impl Subscription {
             _ => 0,
         };
         let metrics = items(configs("metrics").unwrap_or_default());
+        // Earlier versions accepted larger patterns than `check_match` does.
+        let budget = PatternBudget::for_request();
         Ok(Self {
             metrics: metrics.map(str::to_owned).collect(),
             interval: Duration::from_millis(interval_ms),
-            patterns: patterns(configs(MATCH).unwrap_or_default())?,
+            patterns: compile_all(configs(MATCH).unwrap_or_default(), budget)?.into(),
         })
     }
 
-    /// Whether it is meant for the client that has these values.
+    /// Whether it is meant for the client that has these values. A value that is too costly to match does not match.
     pub fn matches(&self, value: impl Fn(Selector) -> String) -> bool {
-        let mut patterns = self.patterns.iter();
-        patterns.all(|(selector, pattern)| pattern.is_match(&value(*selector)))
+        let (mut patterns, mut budget) = (self.patterns.iter(), PatternBudget::new(MATCH_STEPS));
+        patterns
+            .all(|(selector, pattern)| pattern.is_match(&value(*selector), &mut budget) == Ok(true))
     }
 }
 
 /// Checks the patterns, if they are among the changed configs.
 ///
 /// # Errors
-/// A selector is unknown, or a pattern is no regular expression.
+/// A selector is unknown, or a pattern is not a regular expression or is too large.
 pub fn check_match<'a>(
     changes: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> Result<(), Invalid> {
     let mut changed = changes.into_iter().filter(|(name, _)| *name == MATCH);
-    changed.try_for_each(|(_, text)| patterns(text).map(drop))
+    changed.try_for_each(|(_, text)| compile_all(text, PatternBudget::new(COMPILE_STEPS)).map(drop))
 }
 
-fn patterns(text: &str) -> Result<Vec<(Selector, Regex)>, Invalid> {
+fn compile_all(
+    text: &str,
+    mut budget: PatternBudget,
+) -> Result<Vec<(Selector, CompiledPattern)>, Invalid> {
     if items(text).count() > PATTERNS_MAX {
         let reason = format!("A subscription has at most {PATTERNS_MAX} client matching patterns");
         return Err(Invalid::Conflict(reason));
     }
     let illegal = |item| Invalid::Conflict(format!("Illegal client matching pattern: {item}"));
-    let read = items(text).map(|item| pattern(item).ok_or_else(|| illegal(item)));
+    let read = items(text).map(|item| compile(item, &mut budget).ok_or_else(|| illegal(item)));
     read.collect()
 }
 
-fn pattern(item: &str) -> Option<(Selector, Regex)> {
+fn compile(item: &str, budget: &mut PatternBudget) -> Option<(Selector, CompiledPattern)> {
     let (name, pattern) = item.split_once('=').filter(|(_, it)| !it.is_empty())?;
     let selector = Selector::from_name(name.trim())?;
-    let compile = |text: &str| {
-        let compiled = RegexBuilder::new(text)
-            .size_limit(PATTERN_BYTES_MAX)
-            .build();
-        compiled.ok()
-    };
-    // `a)|(b` is valid only between the parentheses, and would escape the anchors.
-    compile(pattern.trim())?;
-    Some((selector, compile(&format!("^(?:{})$", pattern.trim()))?))
+    let compiled = CompiledPattern::compile(pattern.trim(), PatternSyntax::Java, budget);
+    Some((selector, compiled.ok()?))
 }
 
 #[cfg(test)]
@@ -146,6 +147,16 @@ mod tests {
     }
 
     #[test]
+    fn patterns_have_the_syntax_of_java() {
+        let text = r"client_id=\p{L}+\Q.\E[a-z&&[^b]]";
+        assert_eq!(check_match([(MATCH, text)]), Ok(()));
+        let subscription =
+            Subscription::read(&|key| (key == MATCH).then_some(text)).expect("valid");
+        assert!(subscription.matches(|_| "año.a".to_owned()));
+        assert!(!subscription.matches(|_| "año.b".to_owned()));
+    }
+
+    #[test]
     fn patterns_that_cannot_be_used_are_refused_in_kafkas_words() {
         for text in [
             "client_id",
@@ -154,8 +165,7 @@ mod tests {
             "client_id=(",
             "client_id=a)|(b",
             "client_id=a{5000}",
-            // Folding the case of all of Unicode takes milliseconds.
-            "client_id=(?iu)\\p{Any}",
+            "client_id=(?=a)",
         ] {
             let refused = check_match([(MATCH, text)]).map_err(|it| it.to_string());
             let expected = format!("Illegal client matching pattern: {text}");

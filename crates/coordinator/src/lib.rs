@@ -45,7 +45,6 @@ mod timers;
 pub mod transaction;
 
 pub use by_topic::by_topic;
-pub use consumer::compile_regex;
 pub use emptiness::Emptiness;
 pub use entries::{Entry, read_entries};
 pub use env::{Call, Caller, Committer, Context, Env, Now, Out, Token, TopicFilter};

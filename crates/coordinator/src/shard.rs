@@ -248,6 +248,10 @@ impl Shard {
                     break;
                 };
                 shard.on_timer(&key, env);
+                // Matching the expressions of one group may take all the time that a step has.
+                if key.kind == TimerKind::Regex {
+                    break;
+                }
             }
         })
     }

@@ -10,12 +10,16 @@ const MAY_USE: &[(&str, &[&str])] = &[
     // pure
     ("protocol", &["types"]),
     ("security", &[]),
+    ("patterns", &[]),
     ("metadata", &["types", "security"]),
-    ("config", &["types", "security"]),
+    ("config", &["types", "security", "patterns"]),
     ("replication", &["types"]),
-    ("coordinator", &["types", "protocol", "metadata"]),
+    (
+        "coordinator",
+        &["types", "protocol", "metadata", "patterns"],
+    ),
     ("telemetry", &["types", "metrics", "protocol", "config"]),
-    ("schemas", &[]),
+    ("schemas", &["patterns"]),
     ("registry", &["types", "security", "schemas"]),
     // effects
     ("storage", &["types", "metrics", "protocol"]),
@@ -43,6 +47,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "config",
             "replication",
             "coordinator",
+            "patterns",
             "schemas",
             "registry",
             "telemetry",
@@ -74,7 +79,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "web",
         &[
             "types", "metrics", "protocol", "security", "config", "net", "client", "inspect",
-            "schemas", "registry",
+            "patterns", "schemas", "registry",
         ],
     ),
     // programs

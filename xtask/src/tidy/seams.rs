@@ -22,6 +22,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ),
     ("rustls", &["crates/net"]),
     ("tokio-rustls", &["crates/net"]),
+    ("regex-syntax", &["crates/patterns"]),
     ("clap", &["crates/raudal", "crates/kcli"]),
     (
         "anyhow",
@@ -57,6 +58,7 @@ const PURE: &[&str] = &[
     "metrics",
     "protocol",
     "metadata",
+    "patterns",
     "config",
     "replication",
     "coordinator",

@@ -18,7 +18,7 @@ impl<C: Coordinator> Shards<C> {
         loop {
             self.alarm.sleeps_until.store(u64::MAX, Ordering::SeqCst);
             self.clear();
-            let next = self.on_time(coordinator);
+            let next = self.on_time(coordinator).await;
             let now = self.broker.clock.monotonic();
             let next = next.map_or(now + LOOK_AFTER_MAX, |next| next.min(now + LOOK_AFTER_MAX));
             self.alarm.sleeps_until.store(nanos(next), Ordering::SeqCst);
@@ -39,12 +39,14 @@ impl<C: Coordinator> Shards<C> {
     }
 
     /// Acts on what is due. Returns when to look again.
-    fn on_time(&self, coordinator: &C) -> Option<Duration> {
+    async fn on_time(&self, coordinator: &C) -> Option<Duration> {
         let now = self.broker.clock.monotonic();
         let all = self.all();
         for hosted in &all {
             if hosted.due().is_some_and(|due| due <= now) {
                 coordinator.on_time(hosted);
+                // A new topic makes the groups of all shards match their expressions at the same moment.
+                tokio::task::yield_now().await;
             }
         }
         let next = all.iter().filter_map(|hosted| hosted.due());

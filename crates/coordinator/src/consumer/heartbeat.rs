@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use patterns::PatternBudget;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
@@ -21,7 +22,7 @@ use super::refusal::Refusal;
 use super::state::Group;
 use super::upgrade::Upgrade;
 use super::work::Work;
-use super::{assign, chosen, leave, regex, request as said};
+use super::{assign, chosen, leave, remembered, request as said};
 use crate::env::{Call, Env};
 use crate::group::Group as Slot;
 use crate::record::ConsumerPart;
@@ -332,7 +333,7 @@ fn check_regex(group: &Group, before: &About, after: &About) -> Result<(), Refus
         Some(expression)
             if before.regex() != Some(expression) && !group.matched.contains_key(expression) =>
         {
-            let compiled = regex::compile(expression);
+            let compiled = remembered::compile(expression, &mut PatternBudget::for_request());
             compiled.map(drop).map_err(|error| {
                 let message = format!(
                     "SubscribedTopicRegex `{expression}` is not a valid regular expression: {error}."

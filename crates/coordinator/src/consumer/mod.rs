@@ -30,7 +30,6 @@ mod owned;
 mod query;
 mod reconcile;
 mod refusal;
-mod regex;
 mod remembered;
 mod request;
 mod state;
@@ -50,7 +49,6 @@ use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use types::ErrorCode;
 
 use self::member::State;
-pub use self::regex::compile as compile_regex;
 use self::work::{MEMBER_TIMERS, Work};
 use crate::env::{Call, Env, Out};
 use crate::group::Group as Slot;
@@ -65,6 +63,8 @@ pub(crate) use self::state::Group;
 
 /// Names of topics that one step writes down for expressions.
 const MATCH_STEP_BYTES: usize = 4 * 1024 * 1024;
+/// Once a step has spent this much on expressions, it starts no further one.
+const MATCH_STEP_COST: usize = 100_000;
 
 /// `ConsumerGroupHeartbeat`, whatever stands in the slot: a classic group may be upgraded.
 pub(crate) fn heartbeat(
@@ -124,9 +124,17 @@ pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
         TimerKind::Regex => {
             let expressions: Vec<Arc<str>> = group.expressions.keys().cloned().collect();
             let mut work = Work { id, group, env };
-            let mut written_bytes = 0;
+            let (mut written_bytes, mut cost, mut has_first_topics) = (0, 0, false);
             for expression in &expressions {
-                written_bytes += work.match_topics(expression);
+                let had_topics = work.has_matched_topics(expression);
+                let spent = work.match_topics(expression);
+                has_first_topics |= !had_topics && work.has_matched_topics(expression);
+                written_bytes += spent.written_bytes;
+                cost += spent.steps;
+                if cost > MATCH_STEP_COST {
+                    work.match_after_pause();
+                    break;
+                }
                 if written_bytes > MATCH_STEP_BYTES {
                     // The rest in the next step: one batch cannot hold any number of names.
                     let now = work.env.now.monotonic;
@@ -134,7 +142,8 @@ pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
                     break;
                 }
             }
-            work.raise_epoch(false);
+            // The metadata hash stays the same if other members have subscribed to these topics already.
+            work.raise_epoch(has_first_topics);
             work.assign_when_due();
             work.keep_matching();
         }

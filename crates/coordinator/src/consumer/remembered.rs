@@ -6,17 +6,60 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 
 use metadata::{MetadataImage, TopicNames};
+use patterns::{CompiledPattern, PatternBudget, PatternSyntax};
 
-use super::{hash, regex};
+use super::hash;
 use crate::env::TopicFilter;
+
+/// The budget for one slice of matching, which runs on a thread that serves clients. It covers some 40,000 topics.
+const SLICE_STEPS: usize = 300_000;
+
+/// Compiles a `SubscribedTopicRegex`.
+pub(super) fn compile(
+    expression: &str,
+    budget: &mut PatternBudget,
+) -> patterns::Result<CompiledPattern> {
+    CompiledPattern::compile(expression, PatternSyntax::Re2, budget)
+}
+
+/// How far an expression has been matched against the cluster's topics.
+#[derive(Clone, Debug, Default)]
+struct MatchProgress {
+    /// The topics at the last call. Each has been matched or is in `pending`.
+    seen: TopicNames,
+    pending: Vec<Arc<str>>,
+    matching: BTreeSet<Arc<str>>,
+}
+
+impl MatchProgress {
+    /// Matches pending names until the budget of a slice is used up. Returns the steps that it has spent.
+    fn match_slice(&mut self, pattern: &CompiledPattern) -> usize {
+        let (mut matcher, mut budget) = (pattern.matcher(), PatternBudget::new(SLICE_STEPS));
+        let count = self.pending.len();
+        while let Some(name) = self.pending.pop() {
+            match matcher.is_match(&name, &mut budget) {
+                Ok(true) => drop(self.matching.insert(name)),
+                Ok(false) => {}
+                Err(_too_costly) => {
+                    // A name that needs more than a whole slice counts as not matching, or the pass would never end.
+                    if self.pending.len() + 1 < count {
+                        self.pending.push(name);
+                    }
+                    break;
+                }
+            }
+        }
+        SLICE_STEPS - budget.left()
+    }
+}
 
 /// See the module's documentation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Remembered {
     /// The [`fingerprint`] of the topics that were hashed last, and their hash.
     hashed: Option<(u64, i64)>,
-    /// For each expression, the names that it was matched against, and those that matched.
-    matched: BTreeMap<Arc<str>, (TopicNames, BTreeSet<Arc<str>>)>,
+    /// By expression.
+    matched: BTreeMap<Arc<str>, MatchProgress>,
     /// For each expression, the filter of its last subscriber to send a heartbeat, as in Kafka.
     pub(crate) filters: BTreeMap<Arc<str>, Arc<dyn TopicFilter>>,
 }
@@ -39,28 +82,46 @@ impl Remembered {
         self.hashed.insert(hashed).1
     }
 
-    /// The names of all topics that match. An expression that does not compile matches nothing: it was refused when a
-    /// member brought it, so it can only come from a log that another server wrote.
+    /// Matches one slice of the topics that are new to the expression. Returns the names of all topics that match, or `None`
+    /// if some are left for the next call; and the steps that were spent.
+    ///
+    /// An expression that does not compile was accepted by another version or by Kafka. It keeps its `stored` topics.
     pub(crate) fn matching(
         &mut self,
         expression: &Arc<str>,
         image: &MetadataImage,
-    ) -> &BTreeSet<Arc<str>> {
-        let (before, matching) = self.matched.entry(Arc::clone(expression)).or_default();
-        let now = image.topic_names();
-        if now.since(before).next().is_some()
-            && let Ok(regex) = regex::compile(expression)
-        {
-            for (name, has_come) in now.since(before) {
-                if !has_come {
-                    matching.remove(name);
-                } else if regex.is_match(name.as_bytes()) {
-                    matching.insert(Arc::clone(name));
-                }
+        stored: Option<&BTreeSet<Arc<str>>>,
+    ) -> (Option<&BTreeSet<Arc<str>>>, usize) {
+        let progress = self.matched.entry(Arc::clone(expression)).or_default();
+        let (now, mut has_lost_topics) = (image.topic_names(), false);
+        for (name, has_come) in now.since(&progress.seen) {
+            if has_come {
+                progress.pending.push(Arc::clone(name));
+            } else {
+                progress.matching.remove(name);
+                has_lost_topics = true;
             }
         }
-        *before = now;
-        matching
+        progress.seen = now;
+        if has_lost_topics {
+            progress.pending.retain(|name| image.topic(name).is_some());
+        }
+        let mut steps = 0;
+        if !progress.pending.is_empty() {
+            let mut budget = PatternBudget::for_request();
+            if let Ok(pattern) = compile(expression, &mut budget) {
+                steps = progress.match_slice(&pattern);
+            } else {
+                let is_stored = |name: &Arc<str>| stored.is_some_and(|names| names.contains(name));
+                (progress.matching).extend(progress.pending.drain(..).filter(is_stored));
+            }
+            steps += PatternBudget::for_request().left() - budget.left();
+        }
+        if !progress.pending.is_empty() {
+            return (None, steps);
+        }
+        progress.pending.shrink_to_fit();
+        (Some(&progress.matching), steps)
     }
 
     /// No member subscribes the expression any more.
@@ -108,6 +169,17 @@ mod tests {
     }
 
     #[test]
+    fn a_stored_expression_that_does_not_compile_keeps_its_topics() {
+        let image = MetadataImage::empty();
+        let records = [topic(1, "a"), topic(2, "b")];
+        let image = replay(&image, image.offset() + 1, &records).unwrap().0;
+        let stored = BTreeSet::from(["a".into(), "deleted".into()]);
+        let mut kept = Remembered::default();
+        let (matching, _) = kept.matching(&"a|b{900}{900}".into(), &image, Some(&stored));
+        assert_eq!(matching, Some(&BTreeSet::from(["a".into()])));
+    }
+
+    #[test]
     fn what_is_remembered_is_what_would_be_worked_out_anew() {
         let topic_id = || vec![1; 16].into();
         let partition = |index| v1::Partition {
@@ -145,7 +217,7 @@ mod tests {
             assert!(hashes.insert(hash), "each entry changes it");
             let all = image.topics().map(|it| Arc::clone(it.name()));
             let expected: BTreeSet<_> = all.filter(|it| it.starts_with('a')).collect();
-            assert_eq!(*kept.matching(&expression, &image), expected);
+            assert_eq!(kept.matching(&expression, &image, None).0, Some(&expected));
         }
     }
 }

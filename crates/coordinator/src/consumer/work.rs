@@ -20,6 +20,16 @@ use crate::timers::{TimerKey, TimerKind};
 
 /// Expressions are matched anew at most so often, however many topics come and go.
 const MATCH_INTERVAL: Duration = Duration::from_secs(10);
+/// Leaves the thread to other clients between two slices of matching.
+const MATCH_PAUSE: Duration = Duration::from_millis(50);
+
+/// What [`Work::match_topics`] has spent.
+pub(crate) struct MatchCost {
+    /// Of a [`patterns::PatternBudget`].
+    pub(crate) steps: usize,
+    /// The approximate size of the record.
+    pub(crate) written_bytes: usize,
+}
 
 /// A group in the middle of a decision.
 pub(crate) struct Work<'a, 'e> {
@@ -108,9 +118,9 @@ impl Work<'_, '_> {
         self.env.timers.arm(key, self.env.now.monotonic + wait);
     }
 
-    /// Matches an expression against all topics and writes what it found, if it is new. Returns about how
-    /// many bytes that took.
-    pub(crate) fn match_topics(&mut self, expression: &Arc<str>) -> usize {
+    /// Matches an expression against all topics and writes what it found, if it is new. If one slice is not enough, it
+    /// writes nothing yet and arms the timer for the next.
+    pub(crate) fn match_topics(&mut self, expression: &Arc<str>) -> MatchCost {
         let (image, known) = (self.env.image, self.group.matched.get(expression));
         let filter = self.group.remembered.filters.get(expression).cloned();
         let is_visible = |topic: &&Arc<str>| match &filter {
@@ -121,10 +131,19 @@ impl Work<'_, '_> {
                     || known.is_some_and(|known| known.topics.contains(*topic))
             }
         };
-        let matching = self.group.remembered.matching(expression, image).iter();
-        let topics: Vec<&Arc<str>> = matching.filter(is_visible).collect();
+        let stored = known.map(|known| &known.topics);
+        let (matching, steps) = self.group.remembered.matching(expression, image, stored);
+        let cost = |written_bytes| MatchCost {
+            steps,
+            written_bytes,
+        };
+        let Some(matching) = matching else {
+            self.match_after_pause();
+            return cost(0);
+        };
+        let topics: Vec<&Arc<str>> = matching.iter().filter(is_visible).collect();
         if known.is_some_and(|known| known.topics.iter().eq(topics.iter().copied())) {
-            return 0;
+            return cost(0);
         }
         let names = topics.iter().map(|topic| topic.len());
         let bytes = names.sum::<usize>() + expression.len();
@@ -134,7 +153,19 @@ impl Work<'_, '_> {
             timestamp: self.env.now.wall_ms,
         };
         self.write(ConsumerPart::Regex(Arc::clone(expression), Some(value)));
-        bytes
+        cost(bytes)
+    }
+
+    pub(crate) fn has_matched_topics(&self, expression: &str) -> bool {
+        let matched = self.group.matched.get(expression);
+        matched.is_some_and(|matched| !matched.topics.is_empty())
+    }
+
+    /// Goes on with matching after [`MATCH_PAUSE`].
+    pub(crate) fn match_after_pause(&mut self) {
+        let key = TimerKey::group(self.id, TimerKind::Regex);
+        let deadline = self.env.now.monotonic + MATCH_PAUSE;
+        self.env.timers.arm(key, deadline);
     }
 
     /// Matches all expressions again, soon but not too often.

@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::Duration;
 
+use coordinator::by_topic;
 use coordinator::transaction::{Answer, Filter, Request};
-use coordinator::{by_topic, compile_regex};
 use futures_util::future::{Either, join_all, ready};
 use net::server::Reply;
+use patterns::{CompiledPattern, NamePredicate, PatternBudget, PatternSyntax};
 use protocol::Str;
 use protocol::messages::describe_transactions::{
     self, DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData,
@@ -16,14 +16,11 @@ use protocol::messages::list_transactions::{
     self, ListTransactionsRequest, ListTransactionsResponse,
 };
 use security::acl::{Guard, Operation, ResourceKind};
-use types::{Clock, ErrorCode};
+use types::ErrorCode;
 
 use super::{IDS_MAX, are_served};
 use crate::access::Asker;
 use crate::api::Ctx;
-
-/// How long ids are matched against an expression. Then the request fails, and the thread is free for others.
-const MATCHING_MAX: Duration = Duration::from_secs(2);
 
 pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> Reply {
     let ids = request.transactional_ids;
@@ -108,11 +105,11 @@ pub(crate) fn list(ctx: &Ctx<'_>, mut request: ListTransactionsRequest) -> Reply
     let Some(pattern) = pattern else {
         return ctx.respond(&response(listed));
     };
-    let clock = Arc::clone(&ctx.state.clock);
+    let invalid = |_reason| ErrorCode::InvalidRegularExpression;
     let matched = ctx
         .state
         .client_workers
-        .run_if_wanted(move |_| matching(listed?, &pattern, &*clock));
+        .run_if_wanted(move |_| matching(listed?, &pattern).map_err(invalid));
     let busy = Err(ErrorCode::CoordinatorNotAvailable);
     ctx.respond_later(async move {
         match matched {
@@ -143,22 +140,40 @@ fn listed(ctx: &Ctx<'_>, request: &ListTransactionsRequest) -> Listed {
     Ok(states)
 }
 
-/// On a worker thread: a client's expression may take as long as its size times that of the ids.
+/// Keeps the transactions whose ids match. Runs on a worker thread, because there may be any number of them.
 fn matching(
-    all: Vec<list_transactions::TransactionState>,
+    mut states: Vec<list_transactions::TransactionState>,
     pattern: &str,
-    clock: &dyn Clock,
-) -> Listed {
-    let pattern = compile_regex(pattern).map_err(|_why| ErrorCode::InvalidRegularExpression)?;
-    let until = clock.monotonic() + MATCHING_MAX;
-    let mut matching = Vec::new();
-    for state in all {
-        if clock.monotonic() > until {
-            return Err(ErrorCode::RequestTimedOut);
-        }
-        if pattern.is_match(state.transactional_id.as_bytes()) {
-            matching.push(state);
-        }
+) -> patterns::Result<Vec<list_transactions::TransactionState>> {
+    let mut budget = PatternBudget::for_request();
+    let pattern = CompiledPattern::compile(pattern, PatternSyntax::Re2, &mut budget)?;
+    let predicate = NamePredicate::new(&pattern);
+    states.retain(|state| predicate.matches(&state.transactional_id));
+    predicate.check().map(|()| states)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn count(id: &str, pattern: &str) -> patterns::Result<usize> {
+        let state = list_transactions::TransactionState {
+            transactional_id: id.into(),
+            ..list_transactions::TransactionState::default()
+        };
+        matching(vec![state], pattern).map(|states| states.len())
     }
-    Ok(matching)
+
+    #[test]
+    fn a_pattern_matches_the_characters_of_an_id() {
+        assert_eq!(count("año", "a.o"), Ok(1));
+        assert_eq!(count("AÑO", r"(?i)año|\d"), Ok(1));
+        assert_eq!(count("año-1", r"\p{L}+"), Ok(0));
+    }
+
+    #[test]
+    fn a_pattern_that_is_too_costly_to_match_fails_the_request() {
+        let stopped = count(&"a".repeat(5000), ".*a.{4000}");
+        assert_eq!(stopped, Err(patterns::Error::TooCostly));
+    }
 }

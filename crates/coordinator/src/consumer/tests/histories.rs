@@ -311,11 +311,12 @@ impl World {
         let mut wanted = Partitions::new();
         for topic in self.room.image.topics() {
             let matches = |client: &&&Client| {
-                let regex = client
-                    .regex
-                    .map(|r| super::super::regex::compile(r).unwrap());
-                client.topics.contains(&&**topic.name())
-                    || regex.is_some_and(|regex| regex.is_match(topic.name().as_bytes()))
+                let is_match = |regex| {
+                    let mut budget = patterns::PatternBudget::for_request();
+                    let pattern = super::super::remembered::compile(regex, &mut budget).unwrap();
+                    pattern.is_match(topic.name(), &mut budget).unwrap()
+                };
+                client.topics.contains(&&**topic.name()) || client.regex.is_some_and(is_match)
             };
             if living.iter().any(|client| matches(&client)) {
                 wanted.extend(topic.partitions().map(|(index, _)| (topic.id(), index)));

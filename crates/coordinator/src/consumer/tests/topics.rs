@@ -157,6 +157,33 @@ fn names_and_expressions_add_up() {
 }
 
 #[test]
+fn unicode_classes_are_accepted_and_costly_expressions_are_rejected() {
+    let mut room = Room::with(&[("foo", 1), ("foo1", 1)]);
+    assert_eq!(room.tell(&matching("a", r"\p{L}+")), "epoch 2 foo:0");
+    assert_eq!(room.tell(&matching("b", r"(\pL{900}){900}")), "error 128");
+}
+
+#[test]
+fn an_expression_that_is_costly_to_match_is_resolved_in_slices() {
+    // The DFA needs a new, wide state for nearly every letter of these names.
+    let name = |seed: u32| -> String {
+        let letter =
+            |index: u32| ['a', 'b'][((seed * 999 + index).pow(2).count_ones() % 2) as usize];
+        format!("{seed:02}{}", (0..240).map(letter).collect::<String>())
+    };
+    let mut room = Room::with(&[("t", 1)]);
+    (0..60).for_each(|seed| room.create(&name(seed), 1));
+    assert_eq!(room.tell(&join("a", &["t"])), "epoch 2 t:0");
+    room.tell(&matching("b", "t|.*a.{230}x"));
+    assert!(room.group().matched.is_empty());
+    let epoch = room.group().epoch;
+    room.pass(1_000);
+    let matched = room.group().matched.values().next().unwrap();
+    assert_eq!(matched.topics, ["t".into()].into());
+    assert_eq!(room.group().epoch, epoch + 1, "b needs a new assignment");
+}
+
+#[test]
 fn a_bad_expression_is_refused_and_changes_nothing() {
     let mut room = Room::with(&[("t", 1)]);
     assert_eq!(room.tell(&matching("a", "[")), "error 128");
