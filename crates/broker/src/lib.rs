@@ -57,7 +57,7 @@ mod unclaimed;
 mod usage;
 mod validation;
 
-pub use api::FORWARDED;
+pub use api::{ControllerApis, FORWARDED};
 pub use broker::Broker;
 pub use error::BrokerError;
 pub use lifecycle::certificates::check as check_certificates;

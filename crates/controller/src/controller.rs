@@ -10,7 +10,8 @@ use config::server::{Endpoint, Quorum as Voters, ServerConfig};
 use futures_util::FutureExt as _;
 use metadata::MetadataImage;
 use metrics::Source;
-use rpc::transport::{Connector, Dialler, Incoming, TransportConfig, serve};
+use rpc::ControllerView;
+use rpc::transport::{Connector, Dialler, Incoming, TransportConfig, host_and_port, serve};
 use storage::disk::RealDisk;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -247,6 +248,21 @@ impl Controller {
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
         self.quorum.published().image()
+    }
+
+    /// A function that returns this controller's current view of the cluster.
+    pub fn viewer(&self) -> impl Fn() -> ControllerView + Send + Sync + use<> {
+        let quorum = Arc::clone(&self.quorum);
+        move || {
+            let members = quorum.members().into_iter();
+            let controllers =
+                members.map(|member| (member.node_id, host_and_port(&member.address).to_owned()));
+            ControllerView {
+                image: quorum.published().image(),
+                active: quorum.leadership().leader,
+                controllers: controllers.collect(),
+            }
+        }
     }
 
     /// What the controller measures, for as long as it runs.

@@ -4,20 +4,23 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker::ControllerApis;
 use config::server::{self, Endpoint, Listener, ServerConfig};
 use controller::{BoundListener, Controller, ControllerOptions, MissingStore};
 use metadata::{MetadataImage, replay};
 use metrics::Registry;
+use net::server::serve_admitted;
 use rpc::client::{ClientConfig, ControllerEndpoint};
 use rpc::transport::{Connector, Dialler, in_process};
 use rpc::{ControllerClient, TailEvent};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
+use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, interval_at, sleep};
 use types::{NodeId, SystemClock};
 
-use crate::between_nodes::Guard;
+use crate::between_nodes::{AdminSender, Guard};
 use crate::controller_runtime::ControllerRuntime;
 use crate::data::VoterStart;
 use crate::failure::{Failure, listen_remedy};
@@ -36,6 +39,8 @@ const ANSWER_MAX: Duration = Duration::from_secs(5);
 const SILENCE_MAX: Duration = Duration::from_mins(1);
 /// Between two questions.
 const ASK_PAUSE: Duration = Duration::from_millis(500);
+/// Connections of admin clients that may wait to be served.
+const ADMIN_BACKLOG: usize = 16;
 
 /// The running controller of this node, if it has the role, and a client of the active one.
 pub(crate) struct Quorum {
@@ -48,7 +53,7 @@ pub(crate) struct Quorum {
     runtime: Option<ControllerRuntime>,
     /// Whether this controller has yet to get its vote in a restored cluster, which it does by itself.
     joins_restored: bool,
-    /// Work that waits for the quorum, and ends when the node does.
+    /// Work that waits for the quorum, and the server for admin clients. Both end when the node does.
     waiting: JoinSet<()>,
 }
 
@@ -92,16 +97,27 @@ impl Quorum {
             in_process: incoming,
             listeners: Vec::new(),
             dialler: dialler.clone(),
-            clock,
+            clock: Arc::<SystemClock>::clone(&clock),
             missing_store,
         };
-        let starting = start_controller(options, Arc::clone(metrics));
+        let (admins, admitted) = mpsc::channel(ADMIN_BACKLOG);
+        let starting = start_controller(options, Arc::clone(metrics), admins);
         let (controller, addresses) = match &runtime {
             Some(runtime) => runtime.run(starting).await?,
             None => starting.await?,
         };
         let client = client(config, dialler, Some(connector));
         let mut waiting = JoinSet::new();
+        if !addresses.is_empty() {
+            // On the request threads, so that admin clients cannot delay the heartbeats of the quorum.
+            let apis = ControllerApis::new(
+                Arc::clone(config),
+                client.clone(),
+                clock,
+                controller.viewer(),
+            );
+            waiting.spawn(serve_admitted(admitted, apis.limits(), Arc::new(apis)));
+        }
         if !voter.first_users.is_empty() {
             let (client, path) = (client.clone(), config.metadata_log_dir.clone());
             waiting.spawn(async move {
@@ -267,11 +283,12 @@ type Addresses = Vec<(String, SocketAddr)>;
 async fn start_controller(
     mut options: ControllerOptions,
     metrics: Arc<Registry>,
+    admins: AdminSender,
 ) -> Result<(Controller, Addresses), Failure> {
     let config = Arc::clone(&options.config);
     let mut addresses = Vec::new();
     for listener in &config.listeners.controller {
-        let bound = listen(&config, listener, &metrics).await?;
+        let bound = listen(&config, listener, &metrics, admins.clone()).await?;
         addresses.push((listener.name.clone(), bound.address));
         options.listeners.push(bound);
     }
@@ -285,6 +302,7 @@ async fn listen(
     config: &Arc<ServerConfig>,
     listener: &Listener,
     metrics: &Registry,
+    admins: AdminSender,
 ) -> Result<BoundListener, Failure> {
     let guard = {
         let (config, listener) = (Arc::clone(config), listener.clone());
@@ -296,7 +314,7 @@ async fn listen(
     Ok(BoundListener {
         address,
         admits_only_known: guard.admits_only_known(),
-        incoming: guard.incoming(socket),
+        incoming: guard.incoming(socket, admins),
     })
 }
 

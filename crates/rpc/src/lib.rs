@@ -21,6 +21,7 @@ pub mod audit;
 pub mod batch;
 pub mod client;
 mod cluster;
+mod controller_view;
 mod error;
 pub mod groups;
 mod http2;
@@ -45,5 +46,6 @@ pub use client::{
     Registered, Registration, ReplicaProgress, TailEvent,
 };
 pub use cluster::refuse_other_clusters;
+pub use controller_view::ControllerView;
 pub use error::Error;
 pub use status::LeaderHint;

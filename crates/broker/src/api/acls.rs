@@ -18,24 +18,37 @@ use types::ErrorCode;
 use super::cluster_wide::{WHY, access_refusal};
 use super::{Ctx, forward};
 
-const NO_AUTHORIZER: Str = Str::from_static("No Authorizer is configured.");
+pub(super) const NO_AUTHORIZER: (ErrorCode, Str) = (
+    ErrorCode::SecurityDisabled,
+    Str::from_static("No Authorizer is configured."),
+);
 
 pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeAclsRequest) -> Reply {
-    let refused = |code: ErrorCode, text| DescribeAclsResponse {
+    ctx.respond(&match &ctx.state.config.access {
+        None => refused_description(NO_AUTHORIZER),
+        Some(_) if !ctx.may_with_cluster(Operation::Describe) => {
+            refused_description((ErrorCode::ClusterAuthorizationFailed, WHY))
+        }
+        Some(_) => description(&ctx.image(), &request),
+    })
+}
+
+pub(super) fn refused_description((code, text): (ErrorCode, Str)) -> DescribeAclsResponse {
+    DescribeAclsResponse {
         error_code: code.to_wire(),
         error_message: Some(text),
         ..DescribeAclsResponse::default()
-    };
-    let response = match &ctx.state.config.access {
-        None => refused(ErrorCode::SecurityDisabled, NO_AUTHORIZER),
-        Some(_) if !ctx.may_with_cluster(Operation::Describe) => {
-            refused(ErrorCode::ClusterAuthorizationFailed, WHY)
-        }
-        Some(_) => described(&ctx.image(), &request).unwrap_or_else(|unknown| {
-            refused(ErrorCode::InvalidRequest, Str::from(unknown.to_string()))
-        }),
-    };
-    ctx.respond(&response)
+    }
+}
+
+/// The response to an authorized client.
+pub(super) fn description(
+    image: &MetadataImage,
+    request: &DescribeAclsRequest,
+) -> DescribeAclsResponse {
+    described(image, request).unwrap_or_else(|unknown| {
+        refused_description((ErrorCode::InvalidRequest, unknown.to_string().into()))
+    })
 }
 
 fn described(
@@ -86,44 +99,58 @@ fn described(
 }
 
 pub(crate) fn create(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    let Some((code, text)) = refusal(ctx) else {
+    let Some(refusal) = refusal(ctx) else {
         return forward::handle(ctx, body);
     };
-    let Ok(request) = decode_body::<CreateAclsRequest>(body, ctx.version()) else {
+    let Ok(request) = decode_body(body, ctx.version()) else {
         return Reply::Close("malformed request");
     };
+    ctx.respond(&refused_creation(&request, refusal))
+}
+
+pub(super) fn refused_creation(
+    request: &CreateAclsRequest,
+    (code, text): (ErrorCode, Str),
+) -> CreateAclsResponse {
     let refused = AclCreationResult {
         error_code: code.to_wire(),
         error_message: Some(text),
     };
-    ctx.respond(&CreateAclsResponse {
+    CreateAclsResponse {
         results: vec![refused; request.creations.len()],
         ..CreateAclsResponse::default()
-    })
+    }
 }
 
 pub(crate) fn delete(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    let Some((code, text)) = refusal(ctx) else {
+    let Some(refusal) = refusal(ctx) else {
         return forward::handle(ctx, body);
     };
-    let Ok(request) = decode_body::<DeleteAclsRequest>(body, ctx.version()) else {
+    let Ok(request) = decode_body(body, ctx.version()) else {
         return Reply::Close("malformed request");
     };
+    ctx.respond(&refused_deletion(&request, refusal))
+}
+
+pub(super) fn refused_deletion(
+    request: &DeleteAclsRequest,
+    (code, text): (ErrorCode, Str),
+) -> DeleteAclsResponse {
     let refused = DeleteAclsFilterResult {
         error_code: code.to_wire(),
         error_message: Some(text),
         ..DeleteAclsFilterResult::default()
     };
-    ctx.respond(&DeleteAclsResponse {
+    DeleteAclsResponse {
         filter_results: vec![refused; request.filters.len()],
         ..DeleteAclsResponse::default()
-    })
+    }
 }
 
 /// Why the client cannot change the lists.
 fn refusal(ctx: &Ctx<'_>) -> Option<(ErrorCode, Str)> {
     match ctx.state.config.access {
-        None => Some((ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
+        None => Some(NO_AUTHORIZER),
         Some(_) => access_refusal(ctx),
     }
 }

@@ -23,7 +23,8 @@ use crate::background::workers::run_blocking;
 use crate::lifecycle::dynamic_security::{self, SecurityConfigs};
 
 /// The operation of `IncrementalAlterConfigs` that removes a key.
-const DELETE: i8 = 1;
+pub(super) const DELETE: i8 = 1;
+pub(super) const LOG_LEVELS_ARE_FIXED: &str = "Log levels are chosen at start, by RUST_LOG";
 
 /// Hands an `IncrementalAlterConfigs` on.
 pub(crate) fn handle_incremental(
@@ -155,7 +156,7 @@ where
     })
 }
 
-const fn is_one_broker(kind: i8, name: &str) -> bool {
+pub(super) const fn is_one_broker(kind: i8, name: &str) -> bool {
     kind == ResourceKind::Broker.to_wire() && !name.is_empty()
 }
 
@@ -214,8 +215,7 @@ fn check_access(ctx: &Ctx<'_>, kind: i8, name: &str) -> Result<(), (ErrorCode, S
 fn check(kind: i8, name: &str, node_id: NodeId) -> Result<(), (ErrorCode, String)> {
     if kind == BROKER_LOGGER {
         check_broker_id(node_id, name, "")?;
-        let message = "Log levels are chosen at start, by RUST_LOG".to_owned();
-        return Err((ErrorCode::InvalidConfig, message));
+        return Err((ErrorCode::InvalidConfig, LOG_LEVELS_ARE_FIXED.to_owned()));
     }
     if is_one_broker(kind, name) {
         check_broker_id(node_id, name, " or empty string,")?;

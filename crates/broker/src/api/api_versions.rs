@@ -16,11 +16,8 @@ use crate::subscriptions::Subscriptions;
 const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushTelemetry];
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: ApiVersionsRequest) -> Reply {
-    if ctx.version() >= 3 && !names_software(&request) {
-        return ctx.respond(&refusal(ErrorCode::InvalidRequest));
-    }
     let own = (ctx.state.cluster_id(), ctx.state.node_id());
-    if let Err(code) = check_meant(&request, own) {
+    if let Err(code) = check(&request, ctx.version(), own) {
         return ctx.respond(&refusal(code));
     }
     let image = ctx.image();
@@ -32,7 +29,21 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ApiVersionsRequest) -> Reply {
         let clients = &ctx.state.subscriptions.clients;
         clients.on_software(ctx.connection.id, name, version);
     }
-    ctx.respond(&response(&image, ctx.version()))
+    let is_shown = |key: &&ApiKey| !TELEMETRY.contains(key) || Subscriptions::exist(&image);
+    let served = SERVED.iter().filter(is_shown);
+    ctx.respond(&response(served, &image, ctx.version()))
+}
+
+/// Validates a request to the node `own` of that cluster.
+pub(super) fn check(
+    request: &ApiVersionsRequest,
+    version: i16,
+    own: (&str, NodeId),
+) -> Result<(), ErrorCode> {
+    if version >= 3 && !names_software(request) {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    check_meant(request, own)
 }
 
 /// Whether this is the broker that the client means, if it says which one (KIP-1242). An address may belong to
@@ -59,19 +70,19 @@ pub(super) fn unsupported(correlation_id: i32) -> Reply {
     }
 }
 
-fn refusal(code: ErrorCode) -> ApiVersionsResponse {
+pub(super) fn refusal(code: ErrorCode) -> ApiVersionsResponse {
     ApiVersionsResponse {
         error_code: code.to_wire(),
         ..ApiVersionsResponse::default()
     }
 }
 
-fn response(image: &MetadataImage, version: i16) -> ApiVersionsResponse {
-    let mut api_keys: Vec<_> = SERVED.iter().copied().map(advertised).collect();
-    if !Subscriptions::exist(image) {
-        let hidden = TELEMETRY.map(ApiKey::to_wire);
-        api_keys.retain(|api| !hidden.contains(&api.api_key));
-    }
+pub(super) fn response<'a>(
+    served: impl Iterator<Item = &'a ApiKey>,
+    image: &MetadataImage,
+    version: i16,
+) -> ApiVersionsResponse {
+    let mut api_keys: Vec<_> = served.copied().map(advertised).collect();
     api_keys.sort_unstable_by_key(|api| api.api_key);
     if version < 3 {
         return ApiVersionsResponse {

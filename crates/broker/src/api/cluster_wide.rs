@@ -1,6 +1,7 @@
 //! Requests to the controllers that are about the cluster as a whole: handed on as they are, if the client may.
 
 use bytes::Bytes;
+use metadata::MetadataImage;
 use metadata::feature::{ACCESS_NEEDS, RaudalVersion};
 use net::server::Reply;
 use protocol::Str;
@@ -56,7 +57,12 @@ pub(super) fn access_refusal(ctx: &Ctx<'_>) -> Option<(ErrorCode, Str)> {
     if !ctx.may_with_cluster(Operation::Alter) {
         return Some((ErrorCode::ClusterAuthorizationFailed, WHY));
     }
-    let is_too_old = !RaudalVersion::of(&ctx.image()).keeps_access();
+    level_refusal(&ctx.image())
+}
+
+/// Why no client can change ACLs or users at the cluster's feature level.
+pub(super) fn level_refusal(image: &MetadataImage) -> Option<(ErrorCode, Str)> {
+    let is_too_old = !RaudalVersion::of(image).keeps_access();
     let needs = Str::from_static(ACCESS_NEEDS);
     is_too_old.then_some((ErrorCode::UnsupportedVersion, needs))
 }

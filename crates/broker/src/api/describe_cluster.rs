@@ -11,8 +11,8 @@ use super::Ctx;
 use super::view::{View, operations};
 
 /// Who is meant: the brokers or (KIP-919, asked of a controller) the controllers.
-const BROKERS: i8 = 1;
-const CONTROLLERS: i8 = 2;
+pub(super) const BROKERS: i8 = 1;
+pub(super) const CONTROLLERS: i8 = 2;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeClusterRequest) -> Reply {
     match request.endpoint_type {
@@ -37,7 +37,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeClusterRequest) -> Reply {
     ctx.respond(&response(view, &request, turn))
 }
 
-fn refusal(code: ErrorCode, message: Str) -> DescribeClusterResponse {
+pub(super) fn refusal(code: ErrorCode, message: Str) -> DescribeClusterResponse {
     DescribeClusterResponse {
         error_code: code.to_wire(),
         error_message: Some(message),

@@ -95,16 +95,16 @@ fn is_wanted(resource: &DescribeConfigsResource, key: &str) -> bool {
 type Refusal = (ErrorCode, String);
 
 /// Describes resources for one request.
-struct Describer<'a> {
-    image: &'a MetadataImage,
-    node_id: NodeId,
-    file: &'a Properties,
-    with_synonyms: bool,
-    with_documentation: bool,
+pub(super) struct Describer<'a> {
+    pub(super) image: &'a MetadataImage,
+    pub(super) node_id: NodeId,
+    pub(super) file: &'a Properties,
+    pub(super) with_synonyms: bool,
+    pub(super) with_documentation: bool,
 }
 
 impl Describer<'_> {
-    fn result(&self, resource: &DescribeConfigsResource) -> DescribeConfigsResult {
+    pub(super) fn result(&self, resource: &DescribeConfigsResource) -> DescribeConfigsResult {
         let (code, message, entries) = match self.entries(resource) {
             Ok(entries) => (ErrorCode::None, String::new(), entries),
             Err((code, message)) => (code, message, Vec::new()),

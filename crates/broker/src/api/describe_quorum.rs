@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use config::server::ServerConfig;
 use net::server::Reply;
 use protocol::Str;
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, Listener, Node, ReplicaState, RequestTopicData,
     ResponsePartitionData, ResponseTopicData,
 };
+use rpc::ControllerClient;
 use rpc::client::{QuorumDescription, ReplicaProgress};
 use security::acl::Operation;
 use types::{ErrorCode, Uuid};
@@ -24,26 +26,35 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeQuorumRequest) -> Reply {
             ..DescribeQuorumResponse::default()
         });
     }
+    let (state, version) = (Arc::clone(ctx.state), ctx.version());
+    ctx.respond_later(
+        async move { describe(&state.controllers, &state.config, request, version).await },
+    )
+}
+
+/// Asks the active controller on behalf of an authorized client.
+pub(super) async fn describe(
+    controllers: &ControllerClient,
+    config: &ServerConfig,
+    request: DescribeQuorumRequest,
+    version: i16,
+) -> DescribeQuorumResponse {
     if !asks_for_metadata(&request.topics) {
-        return ctx.respond(&unknown(request.topics));
+        return unknown(request.topics);
     }
-    let state = Arc::clone(ctx.state);
-    let version = ctx.version();
-    ctx.respond_later(async move {
-        let timeout = state.config.sockets.request_timeout;
-        match state.controllers.describe_quorum(timeout).await {
-            Ok(quorum) => {
-                let listeners = &state.config.listeners.controller;
-                let name = listeners.first().map_or("CONTROLLER", |first| &first.name);
-                response(quorum, version, name)
-            }
-            Err(error) => DescribeQuorumResponse {
-                error_code: ErrorCode::RequestTimedOut.to_wire(),
-                error_message: Some(error.to_string().into()),
-                ..DescribeQuorumResponse::default()
-            },
+    let timeout = config.sockets.request_timeout;
+    match controllers.describe_quorum(timeout).await {
+        Ok(quorum) => {
+            let listeners = &config.listeners.controller;
+            let name = listeners.first().map_or("CONTROLLER", |first| &first.name);
+            response(quorum, version, name)
         }
-    })
+        Err(error) => DescribeQuorumResponse {
+            error_code: ErrorCode::RequestTimedOut.to_wire(),
+            error_message: Some(error.to_string().into()),
+            ..DescribeQuorumResponse::default()
+        },
+    }
 }
 
 fn asks_for_metadata(topics: &[RequestTopicData]) -> bool {

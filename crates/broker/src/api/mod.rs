@@ -13,6 +13,7 @@ mod ask;
 mod auto_create;
 mod client_metrics;
 mod cluster_wide;
+mod controller_listener;
 mod ctx;
 mod delete_records;
 mod describe_cluster;
@@ -59,6 +60,7 @@ use tracing::debug;
 
 use crate::metered::Metered;
 use crate::state::BrokerState;
+pub use controller_listener::ControllerApis;
 pub(crate) use ctx::{Ctx, Responder};
 
 macro_rules! apis {

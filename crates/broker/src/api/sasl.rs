@@ -10,17 +10,25 @@ use types::ErrorCode;
 use super::Ctx;
 
 pub(crate) fn handshake(ctx: &Ctx<'_>, _request: SaslHandshakeRequest) -> Reply {
-    ctx.respond(&SaslHandshakeResponse {
-        error_code: ErrorCode::IllegalSaslState.to_wire(),
-        ..SaslHandshakeResponse::default()
-    })
+    ctx.respond(&handshake_refusal())
 }
 
 pub(crate) fn authenticate(ctx: &Ctx<'_>, _request: SaslAuthenticateRequest) -> Reply {
+    ctx.respond(&authenticate_refusal())
+}
+
+pub(super) fn handshake_refusal() -> SaslHandshakeResponse {
+    SaslHandshakeResponse {
+        error_code: ErrorCode::IllegalSaslState.to_wire(),
+        ..SaslHandshakeResponse::default()
+    }
+}
+
+pub(super) fn authenticate_refusal() -> SaslAuthenticateResponse {
     let message = "SaslAuthenticate request received after successful authentication";
-    ctx.respond(&SaslAuthenticateResponse {
+    SaslAuthenticateResponse {
         error_code: ErrorCode::IllegalSaslState.to_wire(),
         error_message: Some(Str::from_static(message)),
         ..SaslAuthenticateResponse::default()
-    })
+    }
 }

@@ -22,7 +22,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, body: Bytes) -> Reply {
 
 /// At an older level the active controller may be of a version that does not know what is asked, and would not
 /// answer.
-fn refusal(image: &MetadataImage) -> Option<UnregisterControllerResponse> {
+pub(super) fn refusal(image: &MetadataImage) -> Option<UnregisterControllerResponse> {
     let text = "The current MetadataVersion is too old to support controller unregistration.";
     let is_too_old = image.feature_level(METADATA_VERSION) < FIRST_LEVEL;
     is_too_old.then(|| UnregisterControllerResponse {

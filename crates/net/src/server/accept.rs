@@ -18,7 +18,6 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, warn};
 
-use super::bulk::BulkQueue;
 use super::connection::{Connection, End, Shared};
 use super::encrypted::{self, Newcomer};
 use super::gate::Gate;
@@ -30,14 +29,16 @@ use super::{
     CloseReason, ConnectionContext, ConnectionCounts, Counters, Limits, Place, PrefaceHandler,
     Service, Socket, descriptors,
 };
-use crate::BufferPool;
-use crate::budget::Budgets;
 use crate::tls::Acceptor;
 
 /// Pause after an accept error that says that the machine has run out of a resource.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 static NEXT_CONNECTION_ID: AtomicU64 = AtomicU64::new(1);
+
+pub(super) fn next_connection_id() -> u64 {
+    NEXT_CONNECTION_ID.fetch_add(1, Ordering::Relaxed)
+}
 
 /// Serves until `stop`: [`Server::serve`] with a listener named PLAINTEXT, without HTTP/2 and with fixed limits.
 pub async fn serve<S: Service>(
@@ -76,19 +77,8 @@ impl<S: Service> Server<S> {
     pub fn new(name: impl Into<Arc<str>>, limits: Limits, service: Arc<S>) -> Self {
         // No sender: the counts never change.
         let (_, connection_counts) = watch::channel(limits.connections.clone());
-        let budgets = Budgets::new(limits.max_listener_bytes);
-        let counters = Arc::new(Counters::new(budgets.clone()));
-        let shared = Shared {
-            budgets,
-            counters: Arc::clone(&counters),
-            pool: Arc::new(BufferPool::new()),
-            bulk: BulkQueue::default(),
-            accepts_preface: false,
-            may_rest: true,
-            gate: None,
-            impersonation: None,
-            limits,
-        };
+        let shared = Shared::new(limits);
+        let counters = Arc::clone(&shared.counters);
         Self {
             name: name.into(),
             service,
@@ -246,7 +236,7 @@ impl<S: Service> Server<S> {
             debug!(%peer, %error, "cannot set all options of the socket");
         }
         let context = ConnectionContext {
-            id: NEXT_CONNECTION_ID.fetch_add(1, Ordering::Relaxed),
+            id: next_connection_id(),
             peer,
             local,
             listener: Arc::clone(&self.name),

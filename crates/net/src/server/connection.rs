@@ -98,6 +98,22 @@ pub(super) struct Shared {
 }
 
 impl Shared {
+    /// For a listener without HTTP/2 and without a login.
+    pub(super) fn new(limits: Limits) -> Self {
+        let budgets = Budgets::new(limits.max_listener_bytes);
+        Self {
+            counters: Arc::new(Counters::new(budgets.clone())),
+            budgets,
+            pool: Arc::new(BufferPool::new()),
+            bulk: BulkQueue::default(),
+            accepts_preface: false,
+            may_rest: true,
+            gate: None,
+            impersonation: None,
+            limits,
+        }
+    }
+
     fn gate_of(&self, principal: Option<&Principal>) -> Option<&Gate> {
         self.gate.as_ref().or_else(|| {
             let (allowed, gate) = self.impersonation.as_ref()?;

@@ -8,6 +8,7 @@
 //! A connection that is silent for a while rests without a task: `docs/adr/0013-connections-at-rest.md`.
 
 mod accept;
+mod admitted;
 mod arrivals;
 mod bind;
 mod bulk;
@@ -28,6 +29,7 @@ mod socket;
 mod turn;
 
 pub use accept::{Server, serve};
+pub use admitted::{AdmittedConnection, serve_admitted};
 pub use arrivals::ConnectionRates;
 pub use bind::{bind, bind_everywhere};
 pub use connection::CloseReason;

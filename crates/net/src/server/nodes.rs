@@ -1,6 +1,5 @@
-//! Logins of nodes among themselves, on listeners that carry no Kafka requests: after the login comes HTTP/2.
+//! SASL on a controller's listener. After the login a node speaks HTTP/2, and an admin client sends Kafka requests.
 
-use std::collections::BTreeSet;
 use std::io;
 
 use bytes::Bytes;
@@ -11,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::gate::{Entry, FRAME_BYTES_MAX, Visitor};
 use super::{Gate, PREFACE};
-use crate::tls::{FAREWELL_MAX, HANDSHAKE, NO_MEMBER, goaway, no_member, part};
+use crate::tls::{FAREWELL_MAX, HANDSHAKE, NO_MEMBER, goaway, part};
 
 /// The answer to callers that speak HTTP/2 without a login: GOAWAY, "inadequate security". It tells a node what is wrong.
 const NO_LOGIN: [u8; 17] = goaway(12);
@@ -27,8 +26,8 @@ pub async fn refuse_node(mut io: impl AsyncRead + AsyncWrite + Unpin) {
 }
 
 impl Gate {
-    /// Lets a caller log in. If `members` are given, it has to be one of them. `false` if it left without having logged in,
-    /// as monitoring does. Reads no byte beyond the login.
+    /// Lets a caller log in, and returns its principal. `None` if it left without having logged in, as monitoring does.
+    /// Reads no byte beyond the login. `api_versions` answers the only other request that may precede the login.
     ///
     /// # Errors
     /// Why the caller is refused, as the end of a sentence for the log. It was told, and its connection is closed.
@@ -38,8 +37,8 @@ impl Gate {
     pub async fn admit_node<IO>(
         &self,
         io: &mut IO,
-        members: Option<&BTreeSet<Principal>>,
-    ) -> Result<bool, String>
+        api_versions: fn(Bytes) -> Option<Segments>,
+    ) -> Result<Option<Principal>, String>
     where
         IO: AsyncRead + AsyncWrite + Unpin,
     {
@@ -47,34 +46,30 @@ impl Gate {
         loop {
             let frame = match read(io).await {
                 Ok(Some(frame)) => frame,
-                Ok(None) => return Ok(false),
+                Ok(None) => return Ok(None),
                 Err(Foreign { reason, answer }) => {
                     let _sent = io.write_all(answer).await;
                     part(io).await;
                     return Err(reason);
                 }
             };
-            let (answer, reason) = match self.on_frame(&mut visitor, None, frame) {
-                Entry::Answer(answer) | Entry::Failing(answer, _) => {
+            let entry = match self.on_frame(&mut visitor, None, frame) {
+                Entry::Pass(frame) => api_versions(frame).map(Entry::Answer),
+                entry => Some(entry),
+            };
+            let (answer, reason) = match entry {
+                Some(Entry::Answer(answer) | Entry::Failing(answer, _)) => {
                     if write(io, &answer).await.is_err() {
-                        return Ok(false);
+                        return Ok(None);
                     }
                     continue;
                 }
-                Entry::In(answer, user)
-                    if members.is_none_or(|them| them.contains(&user.principal)) =>
-                {
-                    return Ok(write(io, &answer).await.is_ok());
+                Some(Entry::In(answer, user)) => {
+                    return Ok(write(io, &answer).await.ok().map(|()| user.principal));
                 }
-                Entry::In(mut answer, user) => {
-                    answer.push(Bytes::from_static(&NO_MEMBER));
-                    (Some(answer), no_member(&user.principal))
-                }
-                Entry::Refused(answer, reason) => (answer, reason),
-                Entry::Pass(_) => {
-                    let reason = "it is a client of Kafka, and this port only answers nodes: clients need the port of a \
-                                  broker";
-                    (None, reason.to_owned())
+                Some(Entry::Refused(answer, reason)) => (answer, reason),
+                Some(Entry::Pass(_)) | None => {
+                    (None, "its ApiVersions request is malformed".to_owned())
                 }
             };
             // Those who guess passwords wait, too.
@@ -149,6 +144,9 @@ mod tests {
     use super::*;
     use crate::login::{Account, log_in};
 
+    const API_VERSIONS: &[u8] = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x01\xff\xff";
+    const DESCRIBE_QUORUM: &[u8] = b"\0\0\0\x0a\0\x37\0\0\0\0\0\x01\xff\xff";
+
     /// Every user's password is `secret`.
     struct Everybody;
 
@@ -172,48 +170,32 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_members_that_log_in_are_admitted() {
-        let members = BTreeSet::from([Principal::user("node")]);
-        for (user, password, expected) in [
-            ("node", "secret", None),
-            ("node", "Secret", Some("password is wrong")),
-            (
-                "ana",
-                "secret",
-                Some("it is User:ana, which is not in super.users"),
-            ),
-        ] {
+    async fn only_callers_that_log_in_are_admitted() {
+        for password in ["secret", "Secret"] {
             let (mut caller, mut called) = duplex(1 << 10);
             let account = Account {
                 mechanism: Mechanism::Plain,
-                user: user.to_owned(),
+                user: "node".to_owned(),
                 password: password.to_owned(),
                 is_delegation: false,
             };
             let calling = async {
+                // Java clients begin with ApiVersions.
+                caller.write_all(API_VERSIONS).await.expect("open");
+                assert_eq!(caller.read_u8().await.expect("a response"), b'v');
                 let answer = log_in(&mut caller, &account, None, Duration::from_secs(9)).await;
                 caller.write_all(b"PRI ").await.expect("open");
-                let mut rest = Vec::new();
-                if expected.is_some() {
-                    caller.read_to_end(&mut rest).await.expect("closed");
-                    drop(caller);
-                }
-                (answer.is_ok(), rest)
+                answer.is_ok()
             };
             let gate = gate();
-            let admitting = gate.admit_node(&mut called, Some(&members));
-            let ((is_in, rest), admitted) = tokio::join!(calling, admitting);
+            let admitting = gate.admit_node(&mut called, |_| Some(Bytes::from("v").into()));
+            let (is_in, admitted) = tokio::join!(calling, admitting);
             assert_eq!(is_in, password == "secret");
-            match expected {
-                None => {
-                    assert_eq!(admitted, Ok(true));
-                    assert_eq!(called.read_u8().await.expect("the next byte"), b'P');
-                }
-                Some(expected) => {
-                    let reason = admitted.expect_err(expected);
-                    assert!(reason.contains(expected), "{reason}");
-                    assert_eq!(rest == NO_MEMBER, is_in);
-                }
+            if is_in {
+                assert_eq!(admitted, Ok(Some(Principal::user("node"))));
+                assert_eq!(called.read_u8().await.expect("the next byte"), b'P');
+            } else {
+                assert!(admitted.is_err_and(|reason| reason.contains("password is wrong")));
             }
         }
     }
@@ -225,11 +207,8 @@ mod tests {
             (&b"PRI * HTTP/2.0"[..], "it did not log in", &NO_LOGIN[..]),
             (&[HANDSHAKE, 3, 1, 0], "it speaks TLS", &[]),
             (&too_long, "does not speak the protocol of logins", &[]),
-            (
-                b"\0\0\0\x0a\0\x12\0\0\0\0\0\x01\xff\xff",
-                "a client of Kafka",
-                &[],
-            ),
+            (API_VERSIONS, "malformed", &[]),
+            (DESCRIBE_QUORUM, "it has to log in", &[]),
         ] {
             let (mut caller, mut called) = duplex(1 << 10);
             caller.write_all(first).await.expect("open");
@@ -240,13 +219,13 @@ mod tests {
                 drop(caller);
                 answer
             };
-            let (refused, answered) = tokio::join!(gate.admit_node(&mut called, None), reading);
+            let (refused, answered) = tokio::join!(gate.admit_node(&mut called, |_| None), reading);
             let refused = refused.expect_err(reason);
             assert!(refused.contains(reason), "{refused}");
             assert_eq!(answered, answer);
         }
         let (caller, mut called) = duplex(1 << 10);
         drop(caller);
-        assert_eq!(gate().admit_node(&mut called, None).await, Ok(false));
+        assert_eq!(gate().admit_node(&mut called, |_| None).await, Ok(None));
     }
 }

@@ -41,7 +41,7 @@ pub use stream::Stream;
 
 pub(crate) use failure::{is_of_tls, is_untrusted, why_client_failed, why_refused};
 pub(crate) use farewell::{FAREWELL_MAX, part};
-pub(crate) use nodes::{NO_MEMBER, goaway, no_member};
+pub(crate) use nodes::{NO_MEMBER, goaway};
 
 /// With TLS, each connection begins with a record of this type.
 pub(crate) const HANDSHAKE: u8 = 0x16;

@@ -1,8 +1,5 @@
-//! Handshakes between nodes, for listeners that carry no Kafka requests.
+//! TLS handshakes on a controller's listener.
 
-use std::collections::BTreeSet;
-
-use security::Principal;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio_rustls::server;
@@ -21,8 +18,7 @@ pub(crate) const fn goaway(code: u8) -> [u8; 17] {
 }
 
 impl Acceptor {
-    /// Makes the handshake with a caller. If `members` are given, its certificate has to be that of one of them.
-    /// `None` if it left without a word, as monitoring does.
+    /// Makes the handshake with a caller. `None` if it left without a word, as monitoring does.
     ///
     /// # Errors
     /// Why the caller is refused, as the end of a sentence for the log. It was told, and its connection is closed.
@@ -32,7 +28,6 @@ impl Acceptor {
     pub async fn accept_node(
         &self,
         mut socket: TcpStream,
-        members: Option<&BTreeSet<Principal>>,
     ) -> Result<Option<Stream<server::TlsStream<TcpStream>>>, String> {
         let mut first = [0];
         match socket.peek(&mut first).await {
@@ -42,26 +37,15 @@ impl Acceptor {
                 part(socket).await;
                 return Err(
                     "it speaks without TLS, and this port wants it: on the caller, the first of \
-                     controller.listener.names has to be the listener with SSL or SASL_SSL"
+                     controller.listener.names has to be the listener with SSL or SASL_SSL; a client needs that \
+                     security.protocol"
                         .to_owned(),
                 );
             }
             Ok(0) | Err(_) => return Ok(None),
         }
         match self.accept(socket).await {
-            Ok(mut stream) => {
-                let Some(members) = members else {
-                    return Ok(Some(Stream::new(stream)));
-                };
-                let caller = self.principal(stream.get_ref().1.peer_certificates());
-                let caller = caller.unwrap_or_else(Principal::anonymous);
-                if members.contains(&caller) {
-                    return Ok(Some(Stream::new(stream)));
-                }
-                let _sent = stream.write_all(&NO_MEMBER).await;
-                part(stream).await;
-                Err(no_member(&caller))
-            }
+            Ok(stream) => Ok(Some(Stream::new(stream))),
             // The caller was stopped, or looked only whether a process listens here.
             Err((error, _closed)) if !is_of_tls(&error) => Ok(None),
             Err((error, socket)) => {
@@ -70,11 +54,6 @@ impl Acceptor {
             }
         }
     }
-}
-
-/// Why a caller that has shown who it is does not speak as a node.
-pub(crate) fn no_member(caller: &Principal) -> String {
-    format!("it is {caller}, which is not in super.users as all nodes have to be")
 }
 
 #[cfg(test)]
@@ -119,10 +98,7 @@ mod tests {
                 stream.read_u8().await
             };
             let accepting = async {
-                let mut stream = acceptor
-                    .accept_node(accepted, None)
-                    .await?
-                    .expect("it stays");
+                let mut stream = acceptor.accept_node(accepted).await?.expect("it stays");
                 stream.write_u8(7).await.map_err(|error| error.to_string())
             };
             let (called, accepted) = tokio::join!(calling, accepting);
@@ -136,20 +112,6 @@ mod tests {
                 }
             }
         }
-        // One that is no member hears it, and not that it speaks another protocol.
-        let connector = Connector::new(&settings(&both)).expect("valid");
-        let (caller, accepted) = pair().await;
-        let calling = async {
-            let mut stream = connector.connect("localhost", caller).await?;
-            stream.write_all(b"PRI * HTTP/2.0").await?;
-            let mut answer = [0; 17];
-            stream.read_exact(&mut answer).await.map(|_| answer)
-        };
-        let members = BTreeSet::from([Principal::user("node")]);
-        let (told, refused) = tokio::join!(calling, acceptor.accept_node(accepted, Some(&members)));
-        assert_eq!(told.expect("an answer"), NO_MEMBER);
-        assert!(refused.is_err_and(|why| why.contains("super.users")));
-
         let (mut caller, accepted) = pair().await;
         caller.write_all(b"PRI * HTTP/2.0").await.expect("sent");
         let answer = async {
@@ -158,14 +120,11 @@ mod tests {
             drop(caller);
             answer
         };
-        let (refused, answer) = tokio::join!(acceptor.accept_node(accepted, None), answer);
+        let (refused, answer) = tokio::join!(acceptor.accept_node(accepted), answer);
         assert!(refused.is_err_and(|why| why.contains("without TLS")));
         assert_eq!(answer, ALERT);
         let (caller, accepted) = pair().await;
         drop(caller);
-        assert!(matches!(
-            acceptor.accept_node(accepted, None).await,
-            Ok(None)
-        ));
+        assert!(matches!(acceptor.accept_node(accepted).await, Ok(None)));
     }
 }

@@ -1,22 +1,30 @@
-//! Who may call this node's controller: the handshakes on its listeners.
+//! Who may call this node's controller: the handshakes on its listeners. After them, the first byte separates other
+//! nodes (gRPC) from admin clients (Kafka's protocol).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use broker::ControllerApis;
+use bytes::Bytes;
 use config::server::{Listener, ServerConfig};
 use metrics::Registry;
-use net::server::Gate;
+use net::server::{AdmittedConnection, Gate, refuse_node};
 use net::tls::Acceptor;
 use rpc::transport::{Accepting, Connection, Incoming, is_news};
 use security::Principal;
 use security::sasl::scram::Credential;
 use security::sasl::{Accounts, Hash, is_same_secret};
+use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::keys::tls;
 use crate::failure::Failure;
+
+/// Takes the connections of admin clients.
+pub(crate) type AdminSender = mpsc::Sender<AdmittedConnection<Connection>>;
 
 /// What callers of a controller's listener have to do before they are answered.
 pub(crate) struct Guard {
@@ -62,11 +70,9 @@ impl Guard {
         }
     }
 
-    /// The connections of callers that have done it. Changed certificates are read as long as they are accepted.
-    pub(crate) fn incoming(self, socket: TcpListener) -> Incoming {
-        if self.tls.is_none() && self.gate.is_none() {
-            return Incoming::tcp(socket);
-        }
+    /// The connections of nodes that have completed the handshakes; those of admin clients go to `admins`. Changed
+    /// certificates are read as long as connections are accepted.
+    pub(crate) fn incoming(self, socket: TcpListener, admins: AdminSender) -> Incoming {
         let mut following = JoinSet::new();
         if let Some(tls) = self.tls.clone() {
             let listener = Arc::clone(&self.listener);
@@ -76,9 +82,9 @@ impl Guard {
         let accept = move |socket: TcpStream, peer: SocketAddr| -> Accepting {
             // It ends with this function.
             let _following = &following;
-            let guard = Arc::clone(&guard);
+            let (guard, admins) = (Arc::clone(&guard), admins.clone());
             Box::pin(async move {
-                match guard.admit(socket).await {
+                match guard.admit(socket, peer, &admins).await {
                     Ok(connection) => connection,
                     Err(reason) => {
                         let (listener, peer) = (&guard.listener, peer.ip());
@@ -93,26 +99,70 @@ impl Guard {
         Incoming::guarded(socket, accept)
     }
 
-    /// `None` if the caller left without a word.
-    async fn admit(&self, mut socket: TcpStream) -> Result<Option<Connection>, String> {
-        let members = self.members.as_ref();
-        let Some(tls) = &self.tls else {
-            let is_in = match &self.gate {
-                Some(gate) => gate.admit_node(&mut socket, members).await?,
-                None => true,
-            };
-            return Ok(is_in.then(|| Connection::from(socket)));
-        };
-        // A caller that logs in is known by that, and not by a certificate.
-        let by_certificate = members.filter(|_| self.gate.is_none());
-        let Some(mut stream) = tls.accept_node(socket, by_certificate).await? else {
+    /// The connection of a node. `None` if the caller is an admin client, or left without a word.
+    async fn admit(
+        &self,
+        socket: TcpStream,
+        peer: SocketAddr,
+        admins: &AdminSender,
+    ) -> Result<Option<Connection>, String> {
+        let Ok(local) = socket.local_addr() else {
             return Ok(None);
         };
-        let is_in = match &self.gate {
-            Some(gate) => gate.admit_node(&mut stream, members).await?,
-            None => true,
+        let Some((mut connection, principal)) = self.authenticate(socket).await? else {
+            return Ok(None);
         };
-        Ok(is_in.then(|| Connection::encrypted(stream)))
+        let Ok(first) = connection.read_u8().await else {
+            return Ok(None);
+        };
+        let connection = connection.put_back(Bytes::copy_from_slice(&[first]));
+        // A Kafka request begins with its length, and HTTP/2 with a letter.
+        if first == 0 {
+            // `ControllerApis` authorizes each request, so that the client gets an error that it can show.
+            let admitted = AdmittedConnection {
+                io: connection,
+                listener: Arc::clone(&self.listener),
+                peer,
+                local,
+                principal,
+            };
+            let _stopping = admins.send(admitted).await;
+            return Ok(None);
+        }
+        match (principal, &self.members) {
+            (Some(caller), Some(members)) if !members.contains(&caller) => {
+                refuse_node(connection).await;
+                Err(format!(
+                    "it is {caller}, which is not in super.users as all nodes have to be"
+                ))
+            }
+            _ => Ok(Some(connection)),
+        }
+    }
+
+    /// Makes the TLS handshake and the login. The principal is `None` on a listener that has neither. The whole result
+    /// is `None` if the caller left.
+    async fn authenticate(
+        &self,
+        socket: TcpStream,
+    ) -> Result<Option<(Connection, Option<Principal>)>, String> {
+        let (mut connection, certified) = match &self.tls {
+            None => (Connection::from(socket), None),
+            Some(tls) => {
+                let Some(stream) = tls.accept_node(socket).await? else {
+                    return Ok(None);
+                };
+                let principal = tls.principal_of(&stream);
+                let principal = principal.unwrap_or_else(Principal::anonymous);
+                (Connection::encrypted(stream), Some(principal))
+            }
+        };
+        let Some(gate) = &self.gate else {
+            return Ok(Some((connection, certified)));
+        };
+        // A caller that logs in is known by that, and not by a certificate.
+        let login = gate.admit_node(&mut connection, ControllerApis::versions_before_login);
+        Ok(login.await?.map(|user| (connection, Some(user))))
     }
 }
 

@@ -10,7 +10,7 @@ use config::server::ServerConfig;
 
 use crate::failure::Failure;
 
-pub(crate) use called::Guard;
+pub(crate) use called::{AdminSender, Guard};
 pub(crate) use calling::Diallers;
 pub(crate) use keys::tls;
 

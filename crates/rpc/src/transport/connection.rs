@@ -149,6 +149,9 @@ impl AsyncRead for Connection {
         let connection = self.get_mut();
         let read = &mut connection.read;
         if read.has_remaining() {
+            if let Some(expected) = connection.first_bytes.take() {
+                expected.check(read)?;
+            }
             let n = read.remaining().min(buf.remaining());
             buf.put_slice(&read.split_to(n));
             return Poll::Ready(Ok(()));

@@ -60,11 +60,6 @@ impl FirstBytes {
                 "it speaks TLS, and this port does not: on the caller, the first of controller.listener.names has to be \
                  a listener with PLAINTEXT, or the port that of the listener with SSL"
             }
-            // The length of a Kafka request. HTTP/2 begins with a letter.
-            (Self::OfCaller(_), [0, ..]) => {
-                "it logs in, or is a client of Kafka, and this port is for nodes without a login: on a node, the first of \
-                 controller.listener.names has to be the listener with this port; clients need the port of a broker"
-            }
             _ => return Ok(()),
         };
         match self {
@@ -98,7 +93,7 @@ mod tests {
     use tokio::net::{TcpListener, TcpStream};
     use tokio_stream::StreamExt as _;
 
-    use super::super::{Connector, Incoming};
+    use super::super::{Connection, Connector, Incoming};
     use super::*;
 
     #[tokio::test]
@@ -120,13 +115,16 @@ mod tests {
         }
 
         let mut incoming = Incoming::tcp(listener);
-        for (first, reason) in [([HANDSHAKE, 3, 1], "speaks TLS"), ([0, 0, 0], "it logs in")] {
-            let mut caller = TcpStream::connect(address).await?;
-            caller.write_all(&first).await?;
-            let mut accepted = incoming.next().await.expect("it goes on")?;
-            let refused = accepted.read_u8().await.expect_err(reason).to_string();
-            assert!(refused.contains(reason), "{refused}");
-        }
+        let mut caller = TcpStream::connect(address).await?;
+        caller.write_all(&[HANDSHAKE, 3, 1]).await?;
+        let mut accepted = incoming.next().await.expect("it goes on")?;
+        let refused = accepted.read_u8().await.expect_err("no TLS").to_string();
+        assert!(refused.contains("speaks TLS"), "{refused}");
+
+        // Bytes that were put back are checked as well.
+        let accepted = Connection::from(tokio::io::duplex(1).0).put_back(vec![HANDSHAKE].into());
+        let mut accepted = accepted.expecting(FirstBytes::OfCaller(address));
+        accepted.read_u8().await.expect_err("no TLS");
         Ok(())
     }
 }
