@@ -197,6 +197,11 @@ impl Client {
         self.inner.access.proof.is_some()
     }
 
+    /// Whether the client was made by [`Client::connect_to_controllers`].
+    pub(crate) fn is_to_controllers(&self) -> bool {
+        self.inner.access.is_to_controllers
+    }
+
     /// The cluster's metadata as last fetched.
     #[must_use]
     pub fn cluster(&self) -> Arc<Cluster> {

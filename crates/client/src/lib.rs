@@ -19,6 +19,7 @@ mod client;
 mod config;
 mod connection;
 pub mod consumer;
+mod controllers;
 mod coordinator;
 mod error;
 pub mod group;

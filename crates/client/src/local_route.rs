@@ -38,7 +38,8 @@ impl LocalRoute {
     /// and its advertised address does not accept connections.
     pub async fn to_bootstrap_broker(client: &Client) -> Option<Self> {
         let bootstrap = client.bootstrap();
-        if !is_loopback(&bootstrap.address.host)
+        if client.is_to_controllers()
+            || !is_loopback(&bootstrap.address.host)
             || bootstrap.versions.question_support() != Some(true)
         {
             return None;

@@ -100,6 +100,9 @@ impl Client {
     ) -> Result<Vec<(String, i16)>> {
         let permit = self.refreshing().acquire().await;
         let _permit = permit.map_err(|_closed| Error::Closed)?;
+        if self.is_to_controllers() && topics.is_empty() {
+            return self.refresh_controllers().await.map(|()| Vec::new());
+        }
         let answer = self.request_metadata(Some(topics), may_create).await?;
         let unknown = ErrorCode::UnknownTopicOrPartition.to_wire();
         let gone = answer.refused.iter().filter(|(_, code)| *code == unknown);

@@ -159,6 +159,8 @@ impl Client {
 
     pub(crate) async fn connection(&self, target: Target<'_>) -> Result<Arc<BrokerConnection>> {
         match target {
+            // Kafka's controllers do not forward requests to the active one.
+            Target::Any if self.is_to_controllers() => self.controller().await,
             Target::Any => self.any_broker().await,
             Target::Controller => self.controller().await,
             Target::Node(id) => self.broker(id).await,

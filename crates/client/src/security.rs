@@ -81,6 +81,8 @@ pub(crate) struct Access {
     pub(crate) proof: Option<Proof>,
     /// For the one broker that is not dialled at its advertised address, with the address to dial.
     pub(crate) reroute: Option<(Address, Address)>,
+    /// Whether the bootstrap addresses are those of controllers.
+    pub(crate) is_to_controllers: bool,
 }
 
 impl Access {
@@ -228,6 +230,7 @@ impl Security {
             proof: proof.map_err(|reason| Error::InvalidConfig { reason })?,
             tls: self.connector().await?,
             reroute: None,
+            is_to_controllers: false,
         })
     }
 

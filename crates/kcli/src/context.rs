@@ -59,6 +59,8 @@ pub(crate) struct Context {
     pub(crate) is_quiet: bool,
     /// Cancelled by the first Ctrl-C.
     pub(crate) interrupt: CancellationToken,
+    /// Whether the bootstrap addresses are those of controllers.
+    is_to_controllers: bool,
     /// Whether a question is waiting for its answer.
     is_asking: AtomicBool,
     /// What to say to those who reached these addresses without a login.
@@ -105,6 +107,7 @@ impl Context {
             is_dry_run: global.dry_run,
             is_quiet: global.quiet,
             interrupt: CancellationToken::new(),
+            is_to_controllers: global.is_to_controllers,
             is_asking: AtomicBool::new(false),
             login_hint,
             clock: SystemClock::new(),
@@ -124,7 +127,11 @@ impl Context {
         let security = security.await?;
         let bootstrap = config.bootstrap.clone();
         let route = self.local_route.get().cloned().flatten();
-        let connected = Client::connect_via(config, security, route).await;
+        let connected = if self.is_to_controllers {
+            Client::connect_to_controllers(config, security).await
+        } else {
+            Client::connect_via(config, security, route).await
+        };
         connected.map_err(|error| {
             let mut failure = Failure::from(error);
             if !security.has_login()

@@ -24,6 +24,10 @@ pub(crate) struct Global {
     )]
     pub(crate) bootstrap_server: Option<String>,
 
+    /// Whether `bootstrap_server` names controllers. Set by the tools that have `--bootstrap-controller`.
+    #[arg(skip)]
+    pub(crate) is_to_controllers: bool,
+
     /// Kafka's old name of --bootstrap-server
     #[arg(long, value_name = "HOST:PORT", global = true, hide = true)]
     pub(crate) broker_list: Option<String>,

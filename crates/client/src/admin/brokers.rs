@@ -7,6 +7,7 @@ use protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterB
 use types::{ErrorCode, TopicPartition};
 
 use super::{Admin, text};
+use crate::controllers::describe_controllers;
 use crate::metadata::Broker;
 use crate::request::Target;
 use crate::{Address, Error, Result};
@@ -79,9 +80,14 @@ impl Admin {
     }
 
     async fn describe_cluster_itself(&self) -> Result<ClusterDescription> {
-        let make = |version| DescribeClusterRequest {
-            include_fenced_brokers: version >= FENCED_SINCE,
-            ..DescribeClusterRequest::default()
+        let make = |version| {
+            if self.client.is_to_controllers() {
+                return describe_controllers();
+            }
+            DescribeClusterRequest {
+                include_fenced_brokers: version >= FENCED_SINCE,
+                ..DescribeClusterRequest::default()
+            }
         };
         let (version, response) = self.client.request(Target::Any, make, |_| Ok(())).await?;
         let message = response.error_message.as_deref();

@@ -49,11 +49,48 @@ impl Cluster {
             timeout: Some(limit.unwrap_or(READY_WITHIN)),
             ..Global::default()
         };
-        with_context(&global, async |context| {
-            let admin = admin(context, context.settings.client.api_timeout).await?;
-            work(&admin).await
-        })
+        with_admin(&global, work)
     }
+}
+
+/// As [`Cluster`], for the tools that can talk to the controllers while no broker is up.
+#[derive(Debug, Args)]
+pub(super) struct BrokersOrControllers {
+    /// Where to find brokers, several with commas
+    #[arg(
+        long,
+        value_name = "HOST:PORT",
+        required_unless_present = "bootstrap_controller"
+    )]
+    bootstrap_server: Option<String>,
+    /// Where to find controllers, several with commas
+    #[arg(long, value_name = "HOST:PORT", conflicts_with = "bootstrap_server")]
+    bootstrap_controller: Option<String>,
+    /// A properties file for the client
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+}
+
+impl BrokersOrControllers {
+    /// Does something with an admin client.
+    pub(super) fn work(&self, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
+        let controllers = self.bootstrap_controller.clone();
+        let global = Global {
+            is_to_controllers: controllers.is_some(),
+            bootstrap_server: controllers.or_else(|| self.bootstrap_server.clone()),
+            command_config: self.command_config.clone(),
+            timeout: Some(READY_WITHIN),
+            ..Global::default()
+        };
+        with_admin(&global, work)
+    }
+}
+
+fn with_admin(global: &Global, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
+    with_context(global, async |context| {
+        let admin = admin(context, context.settings.client.api_timeout).await?;
+        work(&admin).await
+    })
 }
 
 /// Connects as soon as a broker answers.

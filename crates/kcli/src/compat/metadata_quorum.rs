@@ -1,14 +1,13 @@
 //! `kafka-metadata-quorum`.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 use client::Admin;
 use client::admin::{QuorumDescription, QuorumReplica};
 use types::{Clock as _, SystemClock};
 
-use super::cluster::Cluster;
+use super::cluster::BrokersOrControllers;
 use super::{columns, options};
 use crate::failure::{Failure, Result};
 use crate::output::print_text;
@@ -17,19 +16,8 @@ use crate::output::print_text;
 #[derive(Debug, Parser)]
 #[command(name = "kafka-metadata-quorum")]
 struct Options {
-    /// Where to find brokers, several with commas
-    #[arg(
-        long,
-        value_name = "HOST:PORT",
-        required_unless_present = "bootstrap_controller"
-    )]
-    bootstrap_server: Option<String>,
-    /// Not here: write --bootstrap-server
-    #[arg(long, value_name = "HOST:PORT")]
-    bootstrap_controller: Option<String>,
-    /// A properties file for the client
-    #[arg(long, value_name = "FILE")]
-    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    cluster: BrokersOrControllers,
     #[command(subcommand)]
     command: Command,
 }
@@ -76,18 +64,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         Command::AddController(_) => return Err(instead("add-controller", "add-voter")),
         Command::RemoveController(_) => return Err(instead("remove-controller", "remove-voter")),
     };
-    let Some(bootstrap_server) = options.bootstrap_server else {
-        return Err(
-            Failure::usage("--bootstrap-controller: not supported").hint(
-                "write --bootstrap-server with the address of a broker, which asks the controllers",
-            ),
-        );
-    };
-    let cluster = Cluster {
-        bootstrap_server,
-        command_config: options.command_config,
-    };
-    cluster.work(async |admin| {
+    options.cluster.work(async |admin| {
         let text = match describe.status {
             true => status(admin).await?,
             false => replication(&admin.describe_quorum().await?, describe.human_readable),

@@ -1,5 +1,6 @@
 //! Several nodes form a cluster, lose nodes and replace them.
 
+mod admin;
 mod split;
 
 use std::process::Stdio;

@@ -19,7 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
-use types::NodeId;
+use types::{ErrorCode, NodeId};
 
 use crate::support::{Issuer, PATIENCE, Server};
 use load::{LOOK_PAUSE, connect, create_topic, read_all, until_in_sync, write_on};
@@ -116,6 +116,7 @@ fn nodes_with_certificates_answer_only_each_other() {
         login: None,
     };
     assert!(certified.is_answered(node));
+    certified.describe_quorum(node).expect("an admin client");
     for (caller, reason) in [
         (
             Caller {
@@ -127,6 +128,7 @@ fn nodes_with_certificates_answer_only_each_other() {
         (Caller::PLAIN, "it speaks without TLS"),
     ] {
         assert!(!caller.is_answered(node), "but {reason}");
+        caller.describe_quorum(node).expect_err(reason);
         wait_for_refusal(server, reason);
     }
 
@@ -157,6 +159,11 @@ fn brokers_log_in_as_a_user_that_the_cluster_was_formatted_with() {
     };
     assert!(!client.is_answered(node), "but she is no node");
     wait_for_refusal(server, "it is User:ana, which is not in super.users");
+
+    member.describe_quorum(node).expect("a super user");
+    let denied = client.describe_quorum(node).expect_err("no super user");
+    assert_eq!(denied.code(), Some(ErrorCode::ClusterAuthorizationFailed));
+    Caller::PLAIN.describe_quorum(node).expect_err("no login");
 
     let forgotten = node.dir.path().join("data/quorum.users");
     let mut looks = PATIENCE.as_millis() / LOOK_PAUSE.as_millis();
@@ -191,6 +198,42 @@ impl Caller {
         keystore: None,
         login: None,
     };
+
+    /// Asks the node's controller as an admin client with `bootstrap.controllers` does.
+    fn describe_quorum(self, node: &Node) -> client::Result<()> {
+        let path = |name| node.dir.path().join(name).display().to_string();
+        let mut security = client::Security::default();
+        let mut set = |key, value: &str| security.set(key, value).expect(key);
+        set(
+            "security.protocol",
+            match self.protocol {
+                SecurityProtocol::Plaintext => "PLAINTEXT",
+                SecurityProtocol::Ssl => "SSL",
+                SecurityProtocol::SaslPlaintext => "SASL_PLAINTEXT",
+                SecurityProtocol::SaslSsl => "SASL_SSL",
+            },
+        );
+        if matches!(
+            self.protocol,
+            SecurityProtocol::Ssl | SecurityProtocol::SaslSsl
+        ) {
+            set("ssl.truststore.location", &path("ca.pem"));
+        }
+        if let Some(keystore) = self.keystore {
+            set("ssl.keystore.location", &path(keystore));
+        }
+        if let Some((user, password)) = self.login {
+            set("sasl.mechanism", "PLAIN");
+            set("sasl.username", user);
+            set("sasl.password", password);
+        }
+        let address = client::Address::new("127.0.0.1", node.locked_controller.address().port());
+        let config = client::Config::new(vec![address]);
+        Runtime::new().expect("threads").block_on(async {
+            let client = client::Client::connect_to_controllers(config, &security).await?;
+            client::Admin::new(client).describe_quorum().await.map(drop)
+        })
+    }
 
     /// Whether the node's controller answers.
     fn is_answered(self, node: &Node) -> bool {
