@@ -15,10 +15,11 @@ use config::Properties;
 use config::security_keys::may_be_ignored;
 use types::SCHEMAS_TOPIC;
 
+use super::aliases::{ClusterAliases, EMPTY, is_fit_for_topics};
 use super::names::{Naming, Renamed};
 pub use super::reader::Wrong;
 use super::reader::{Reader, Scope};
-use super::{Choice, Flow, OwnTopics, Purpose, Rules, Site};
+use super::{Choice, Flow, OwnTopics, Purpose, Rules, Site, unread};
 
 const PACKAGE: &str = "org.apache.kafka.connect.mirror.";
 const FILTERS: [(&str, &str); 3] = [
@@ -63,12 +64,14 @@ impl Settings {
                 flows.push(flow(&reader, source, target)?);
             }
         }
-        let notes = notes(&reader, &aliases)?;
+        let renamed = ClusterAliases::read(&reader, &flows)?;
+        let notes = notes(&reader, &aliases, &flows)?;
         refuse_circles(&flows)?;
         if !flows.iter().any(|flow| flow.is_enabled) {
             let key = format!("{}->{}.enabled", aliases[0], aliases[1]);
             return Err(Wrong::new(&key, "no flow is enabled; set one to true"));
         }
+        renamed.apply(&mut flows);
         Ok(Self { flows, notes })
     }
 }
@@ -94,11 +97,6 @@ fn aliases(text: &str) -> Result<Vec<String>, String> {
         0 | 1 => Err("a mirror needs two clusters: clusters = A, B".to_owned()),
         _ => Ok(aliases),
     }
-}
-
-fn is_fit_for_topics(text: &str) -> bool {
-    let is_legal = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    text.chars().all(is_legal)
 }
 
 fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> {
@@ -130,7 +128,7 @@ fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> 
         naming,
         topics,
         groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
-        configs_excluded: keys.patterns("config.properties.exclude", CONFIGS_EXCLUDED)?,
+        configs_excluded: exclusions(&keys, "config.properties", CONFIGS_EXCLUDED)?,
         copies_defaults: keys.either("use.defaults.from", ["target", "source"], false)?,
         copies_heartbeats: keys.switch("heartbeats.replication.enabled", true)?,
         isolation_level: match of_consumer.either("isolation.level", levels, true)? {
@@ -175,20 +173,28 @@ fn own_topics(keys: &Scope<'_>, of_worker: &Scope<'_>, source: &str) -> Result<O
 }
 
 fn choice(keys: &Scope<'_>, name: &str, excluded: &str) -> Result<Choice, Wrong> {
-    // Before Kafka 4.0 a file could say `blacklist`. Ignoring it would copy what must stay where it is.
-    let formerly = keys.patterns(&format!("{name}.blacklist"), excluded)?;
-    let given = keys.get(&format!("{name}.exclude"), super::Patterns::parse)?;
     Ok(Choice {
+        excluded: exclusions(keys, name, excluded)?,
         included: keys.patterns(name, ".*")?,
-        excluded: given.unwrap_or(formerly),
     })
+}
+
+fn exclusions(keys: &Scope<'_>, name: &str, default: &str) -> Result<super::Patterns, Wrong> {
+    // Before Kafka 4.0 a file could say `blacklist`. Ignoring it would copy what must stay where it is.
+    let formerly = keys.patterns(&format!("{name}.blacklist"), default)?;
+    let given = keys.get(&format!("{name}.exclude"), super::Patterns::parse)?;
+    Ok(given.unwrap_or(formerly))
 }
 
 fn naming(keys: &Scope<'_>, aliases: [&str; 2]) -> Result<Naming, Wrong> {
     const SEPARATOR: &str = "replication.policy.separator";
     let policies = ["DefaultReplicationPolicy", "IdentityReplicationPolicy"];
     let policy = keys.get("replication.policy.class", |text| class(text, &policies))?;
-    let separator = keys.text(SEPARATOR)?.unwrap_or_else(|| ".".to_owned());
+    let separator = keys.get(SEPARATOR, |text| match text {
+        "" => Err(EMPTY.to_owned()),
+        _ => Ok(text.to_owned()),
+    })?;
+    let separator = separator.unwrap_or_else(|| ".".to_owned());
     if !is_fit_for_topics(&separator) {
         return Err(Wrong::new(SEPARATOR, "names of topics allow . - and _"));
     }
@@ -257,7 +263,7 @@ fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong
 
 /// A line for each key that was not read. The key of a flow between unknown clusters is an error: without it, other
 /// topics would be copied than were meant.
-fn notes(reader: &Reader<'_>, aliases: &[String]) -> Result<Vec<String>, Wrong> {
+fn notes(reader: &Reader<'_>, aliases: &[String], flows: &[Flow]) -> Result<Vec<String>, Wrong> {
     let mut notes = Vec::new();
     for (key, meant) in reader.unread() {
         let is_known = |alias: &str| aliases.iter().any(|known| known == alias);
@@ -272,14 +278,12 @@ fn notes(reader: &Reader<'_>, aliases: &[String]) -> Result<Vec<String>, Wrong> 
             );
             return Err(Wrong::new(key, reason));
         }
-        let unprefixed = aliases
-            .iter()
-            .find_map(|alias| key.strip_prefix(alias)?.strip_prefix('.'))
-            .unwrap_or(key);
-        let unprefixed = ["consumer.", "producer.", "admin."]
-            .iter()
-            .find_map(|role| unprefixed.strip_prefix(role))
-            .unwrap_or(unprefixed);
+        if let Some(reason) = unread::refusal(key, reader.properties, flows) {
+            return Err(Wrong::new(key, reason));
+        }
+        let prefixes = flows.iter().map(Flow::name).chain(aliases.iter().cloned());
+        let mut scoped = prefixes.filter_map(|prefix| key.strip_prefix(&prefix)?.strip_prefix('.'));
+        let unprefixed = unread::without_scopes(scoped.next().unwrap_or(key));
         let security_key =
             Some(unprefixed).filter(|name| name.starts_with("ssl.") || name.starts_with("sasl."));
         if security_key.is_some_and(|name| {

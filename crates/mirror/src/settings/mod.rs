@@ -1,5 +1,6 @@
 //! What is mirrored from where to where, in the keys of MirrorMaker 2.
 
+mod aliases;
 mod file;
 mod load;
 pub(crate) mod names;
@@ -7,6 +8,7 @@ mod patterns;
 mod reader;
 #[cfg(test)]
 mod tests;
+mod unread;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +22,7 @@ pub use patterns::{Choice, Patterns};
 /// How to reach a cluster.
 #[derive(Clone, Debug)]
 pub struct Site {
-    /// Its name in the file, and before the names of copies of its topics.
+    /// Its name in the file, or the alias that the file gives it. It stands before the names of copies of its topics.
     pub alias: Arc<str>,
     /// Where it is.
     pub config: Config,

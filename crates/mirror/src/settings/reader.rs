@@ -110,6 +110,9 @@ impl Scope<'_> {
         let is_second = self.get(name, |text| match text.to_ascii_lowercase() {
             word if word == first => Ok(false),
             word if word == second => Ok(true),
+            word if word.contains('#') => Err(format!(
+                "`{text}` is neither {first} nor {second}; a comment needs a line of its own"
+            )),
             _ => Err(format!("`{text}` is neither {first} nor {second}")),
         });
         Ok(is_second?.unwrap_or(default))

@@ -94,3 +94,98 @@ fn schemas_are_synced_unless_excluded_and_never_also_copied_into_the_same_topic(
         assert_eq!(chosen, [copies_topic, true, false], "{text}");
     }
 }
+
+#[test]
+fn an_alias_names_the_copies_but_not_the_positions() {
+    for line in [
+        "source.cluster.alias=west",
+        "A->B.source.cluster.alias=west",
+        "A.alias=west",
+    ] {
+        let settings = read(&format!(
+            "A->B.enabled=true\ntarget.cluster.alias=east\n{line}"
+        ))
+        .unwrap();
+        let names: Vec<_> = settings.flows.iter().map(super::Flow::name).collect();
+        assert_eq!(names, ["west->east", "east->west"], "{line}");
+        let own = &settings.flows[0].rules.own_topics;
+        assert_eq!(
+            (&*own.positions, &*own.group),
+            ("mm2-offsets.A.internal", "A-mm2")
+        );
+        assert_eq!(settings.notes, [""; 0]);
+    }
+}
+
+#[test]
+fn a_key_that_decides_names_or_contents_is_never_only_a_note() {
+    for (lines, expected) in [
+        ("source.cluster.alias=", "IdentityReplicationPolicy"),
+        ("replication.policy.separator=", "IdentityReplicationPolicy"),
+        ("A->B.target.cluster.alias=e.u", "not the separator"),
+        ("source.cluster.alias=B", "both have the alias"),
+        ("source.cluster.alias=x\nB->A.enabled=true", "one alias"),
+        ("B->A.enabled=false # passive", "a line of its own"),
+        ("transforms=mask", "byte for byte"),
+        ("A->B.transforms=mask", "byte for byte"),
+        (
+            "B.value.converter=org.apache.kafka.connect.json.JsonConverter",
+            "byte for byte",
+        ),
+        (
+            "key.converter=com.example.ByteArrayConverter",
+            "byte for byte",
+        ),
+        (
+            "A->B.producer.override.interceptor.classes=a.B",
+            "byte for byte",
+        ),
+        ("A.consumer.auto.offset.reset=latest", "first record"),
+        ("source.consumer.auto.offset.reset=latest", "first record"),
+        (
+            "A->B.source.consumer.auto.offset.reset=none",
+            "first record",
+        ),
+        ("errors.tolerance=all", "no record is skipped"),
+        ("A->B.offsets.storage.topic=t", "offset.storage.topic"),
+        ("forwarding.admin.class=a.B", "Java classes"),
+        ("A->B.connector.class=a.B", "Java classes"),
+        (
+            "A->B.target.cluster.bootstrap.servers=a:1",
+            "write B.bootstrap.servers",
+        ),
+        (
+            "A->B.consumer.security.protocol=SSL",
+            "write A.security.protocol",
+        ),
+        (
+            "A->B.producer.ssl.engine.factory.class=a.B",
+            "never ignored",
+        ),
+    ] {
+        let message = read(&format!("A->B.enabled=true\n{lines}"))
+            .expect_err(lines)
+            .to_string();
+        assert!(message.contains(expected), "{lines}: {message}");
+    }
+    for line in [
+        "transforms=",
+        "transforms.unused.type=a.B",
+        "B->A.transforms=mask",
+        "value.converter=org.apache.kafka.connect.converters.ByteArrayConverter",
+        "A.consumer.auto.offset.reset=EARLIEST",
+        "B.consumer.auto.offset.reset=latest",
+        "A->B.producer.override.bootstrap.servers=b:2, c:3",
+        "A->B.producer.override.linger.ms=5",
+    ] {
+        let settings = read(&format!("A->B.enabled=true\n{line}")).expect(line);
+        assert_eq!(settings.notes.len(), 1, "{line}");
+    }
+    let settings = read("A->B.enabled=true\nconfig.properties.blacklist=retention.ms").unwrap();
+    assert!(
+        settings.flows[0]
+            .rules
+            .configs_excluded
+            .matches("retention.ms")
+    );
+}
