@@ -45,11 +45,13 @@ pub fn murmur2(data: &[u8]) -> u32 {
     hash ^ (hash >> 15)
 }
 
-/// Sends records without a key to one partition until a batch is full, then to another: full
-/// batches at low latency (KIP-480).
+/// Sends records without a key to one partition until that has received `batch.size` bytes, in however many batches,
+/// and then to another (KIP-794).
 #[derive(Debug, Default)]
 pub(crate) struct Sticky {
     current: Option<PartitionIndex>,
+    /// Appended since the last switch.
+    appended_bytes: usize,
 }
 
 impl Sticky {
@@ -61,7 +63,19 @@ impl Sticky {
         }
     }
 
-    /// Changes to another partition, because a batch is full.
+    /// Counts a record that was appended to the current partition.
+    pub(crate) fn on_appended(&mut self, bytes: usize) {
+        self.appended_bytes = self.appended_bytes.saturating_add(bytes);
+    }
+
+    /// Whether the current partition has had its share. An open batch may be filled first, up to twice the share, so
+    /// that batches stay full.
+    pub(crate) fn is_due(&self, batch_bytes: usize, has_open_batch: bool) -> bool {
+        let shares = if has_open_batch { 2 } else { 1 };
+        self.appended_bytes >= batch_bytes.saturating_mul(shares)
+    }
+
+    /// Changes to another partition.
     pub(crate) fn switch(&mut self, usable: &[PartitionIndex]) -> PartitionIndex {
         let others: Vec<_> = usable
             .iter()
@@ -74,6 +88,7 @@ impl Sticky {
             n => pool[rand::rng().random_range(0..n)],
         };
         self.current = Some(chosen);
+        self.appended_bytes = 0;
         chosen
     }
 }

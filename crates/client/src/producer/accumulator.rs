@@ -130,7 +130,9 @@ impl Accumulator {
             .open_batch()
             .is_some_and(|batch| batch.has_room(size, config.batch_bytes));
         let may_switch = record.partition.is_none() && record.key.is_none();
-        if !fits && may_switch && queues.partitions[slot].open_batch().is_some() {
+        let has_open_batch = queues.partitions[slot].open_batch().is_some();
+        let is_due = queues.sticky.is_due(config.batch_bytes, has_open_batch);
+        if may_switch && (is_due || (has_open_batch && !fits)) {
             partition = queues.sticky.switch(&queues.usable);
             let slot = usize::try_from(partition).unwrap_or(0);
             fits = queues.partitions[slot]
@@ -154,7 +156,11 @@ impl Accumulator {
             self.unfinished_count += 1;
         }
         let batch = queue.open_batch().ok_or(Error::Closed)?;
+        let former_bytes = if fits { batch.size_bytes() } else { 0 };
         let index = batch.append(timestamp_ms, key, value, &record.headers)?;
+        if may_switch {
+            queues.sticky.on_appended(batch.size_bytes() - former_bytes);
+        }
         batch.charged_bytes += size;
         let delivery = Delivery {
             topic: Arc::clone(&queues.topic.name),
@@ -228,5 +234,54 @@ impl Accumulator {
         self.is_closed = true;
         self.topics.clear();
         self.unfinished_count = 0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::Uuid;
+
+    use super::*;
+    use crate::metadata::Partition;
+
+    /// The lengths of the runs of 1 kB records without a key that go to the same partition.
+    fn run_lengths(is_sent_one_by_one: bool) -> Vec<usize> {
+        let partition = |index| Partition {
+            index,
+            leader: 1,
+            leader_epoch: 0,
+            replicas: vec![1],
+            isr: vec![1],
+            offline_replicas: Vec::new(),
+        };
+        let mut accumulator = Accumulator::default();
+        accumulator.learn(&Arc::new(Topic {
+            name: "t".into(),
+            id: Uuid::ONE,
+            is_internal: false,
+            partitions: (0..3).map(partition).collect(),
+        }));
+        let record = Record {
+            topic: "t".into(),
+            value: Some(vec![0; 1000].into()),
+            ..Record::default()
+        };
+        let config = ProducerConfig::default();
+        let mut partitions = Vec::new();
+        for _ in 0..48 {
+            let appended = accumulator.append(&record, 0, Instant::now(), &config);
+            let partition = appended.expect("appended").delivery.partition;
+            partitions.push(partition);
+            if is_sent_one_by_one {
+                *accumulator.queue("t", partition).expect("known") = PartitionQueue::default();
+            }
+        }
+        partitions.chunk_by(|a, b| a == b).map(<[_]>::len).collect()
+    }
+
+    #[test]
+    fn records_without_a_key_change_the_partition_after_batch_size_bytes() {
+        assert_eq!(run_lengths(true), [16, 16, 16]);
+        assert_eq!(run_lengths(false)[0], 16, "a batch is filled first");
     }
 }
