@@ -131,8 +131,14 @@ fn grow(
         .checked_sub(added)
         .ok_or(Refusal::TooManyPartitions)?;
     let assignment = match &request.assignments {
-        None => placement::place(image, added, topic.replication_factor(), random)
-            .map_err(Refusal::Placement)?,
+        None => placement::place(
+            image,
+            Some(topic),
+            added,
+            topic.replication_factor(),
+            random,
+        )
+        .map_err(Refusal::Placement)?,
         Some(assignments) => {
             if assignments.len() != added {
                 let assigned = assignments.len();

@@ -259,7 +259,7 @@ fn automatic(
         return Err(Refusal::ReplicationFactor);
     }
     let count = partition_count(settings, topic.num_partitions).ok_or(Refusal::PartitionCount)?;
-    placement::place(image, count, factor, random).map_err(Refusal::Placement)
+    placement::place(image, None, count, factor, random).map_err(Refusal::Placement)
 }
 
 fn partition_count(settings: &Settings, asked: i32) -> Option<usize> {

@@ -3,8 +3,9 @@
 //! The live brokers form a ring in which neighbours are in different racks as far as possible. Leaders are taken from
 //! the ring one after the other, from a random start. The followers of a partition are taken from the brokers after
 //! its leader, always from the rack that has the fewest replicas of the partition. The distance to the first follower
-//! changes with each round, so that the followers of one leader are on many brokers. Draining brokers get replicas
-//! only if the others are too few.
+//! changes with each round, so that the followers of one leader are on many brokers. Then followers are moved from
+//! brokers with many replicas of the topic to brokers with few, unless that would crowd a rack. Partitions that the topic
+//! already has count for both leaders and replicas. Draining brokers get replicas only if the others are too few.
 //!
 //! ```text
 //! racks a: 1 2   b: 3 4   c: 5      ring  1 3 5 2 4
@@ -13,7 +14,7 @@
 
 use std::collections::BTreeMap;
 
-use metadata::{BrokerRegistration, MetadataImage, v1};
+use metadata::{BrokerRegistration, MetadataImage, TopicImage, v1};
 use rand::RngExt;
 use types::{DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
@@ -72,9 +73,10 @@ pub enum AssignmentRefusal {
     NobodyLive(PartitionIndex),
 }
 
-/// Places the replicas of `count` new partitions.
+/// Places the replicas of `count` new partitions, which are added to `topic` if that exists.
 pub(super) fn place(
     image: &MetadataImage,
+    topic: Option<&TopicImage>,
     count: usize,
     replication_factor: usize,
     random: &mut dyn rand::Rng,
@@ -102,9 +104,92 @@ pub(super) fn place(
         return Err(AssignmentRefusal::NoLiveBroker { wanted });
     }
     let start = random.random_range(0..live.len());
-    Ok((0..count)
-        .map(|partition| replicas(&live, &spare, start + partition, replication_factor))
-        .collect())
+    let mut load = TopicLoad::default();
+    for (_, partition) in topic.into_iter().flat_map(TopicImage::partitions) {
+        load.add(partition.replicas.iter().copied());
+    }
+    let mut partitions = Vec::with_capacity(count);
+    for turn in start..start + count {
+        let positions = (turn..turn + live.len()).map(|position| position % live.len());
+        let leader = positions
+            .min_by_key(|position| live.get(*position).map(|broker| load.leaders(broker.id)));
+        let (leader, round) = (leader.unwrap_or(0), turn / live.len());
+        let chosen = replicas(&live, &spare, leader, round, replication_factor);
+        load.add(chosen.iter().map(|broker| broker.id));
+        partitions.push(chosen);
+    }
+    even_out(&mut partitions, &live, &mut load);
+    let ids = |chosen: &Vec<RingBroker<'_>>| chosen.iter().map(|broker| broker.id).collect();
+    Ok(partitions.iter().map(ids).collect())
+}
+
+/// The number of one topic's preferred leaders and replicas on each broker.
+#[derive(Default)]
+struct TopicLoad {
+    leaders: BTreeMap<NodeId, usize>,
+    replicas: BTreeMap<NodeId, usize>,
+}
+
+impl TopicLoad {
+    /// Counts the replicas of one partition, the first of which is the preferred leader.
+    fn add(&mut self, replicas: impl Iterator<Item = NodeId>) {
+        for (position, broker) in replicas.enumerate() {
+            *self.leaders.entry(broker).or_default() += usize::from(position == 0);
+            *self.replicas.entry(broker).or_default() += 1;
+        }
+    }
+
+    fn leaders(&self, broker: NodeId) -> usize {
+        self.leaders.get(&broker).copied().unwrap_or(0)
+    }
+
+    fn replicas(&self, broker: NodeId) -> usize {
+        self.replicas.get(&broker).copied().unwrap_or(0)
+    }
+}
+
+/// Moves followers to live brokers that have at least two replicas fewer, within their rack or to a rack with fewer
+/// replicas of the partition. Each move lowers the variance of the load, so the loop ends.
+fn even_out<'a>(
+    partitions: &mut [Vec<RingBroker<'a>>],
+    live: &[RingBroker<'a>],
+    load: &mut TopicLoad,
+) {
+    let mut has_moved = true;
+    while std::mem::take(&mut has_moved) {
+        for chosen in &mut *partitions {
+            for position in 1..chosen.len() {
+                if let Some(target) = less_loaded(chosen, position, live, load)
+                    && let Some(follower) = chosen.get_mut(position)
+                {
+                    *load.replicas.entry(follower.id).or_default() -= 1;
+                    *load.replicas.entry(target.id).or_default() += 1;
+                    *follower = target;
+                    has_moved = true;
+                }
+            }
+        }
+    }
+}
+
+/// The broker to which [`even_out`] moves the replica at `position` of a partition, if there is one.
+fn less_loaded<'a>(
+    chosen: &[RingBroker<'a>],
+    position: usize,
+    live: &[RingBroker<'a>],
+    load: &TopicLoad,
+) -> Option<RingBroker<'a>> {
+    let follower = chosen.get(position)?;
+    let own_load = load.replicas(follower.id);
+    let in_rack = |rack: &str| chosen.iter().filter(|broker| broker.rack == rack).count();
+    live.iter()
+        .filter(|broker| load.replicas(broker.id) + 1 < own_load)
+        .filter(|broker| chosen.iter().all(|other| other.id != broker.id))
+        .filter(|broker| {
+            broker.rack == follower.rack || in_rack(broker.rack) < in_rack(follower.rack)
+        })
+        .min_by_key(|broker| load.replicas(broker.id))
+        .copied()
 }
 
 /// Chooses up to `count` live brokers for additional replicas of a partition with these `replicas`, in other racks as
@@ -169,14 +254,13 @@ fn ring<'a>(
         .collect()
 }
 
-fn replicas(
-    live: &[RingBroker<'_>],
-    spare: &[Vec<RingBroker<'_>>],
-    turn: usize,
+fn replicas<'a>(
+    live: &[RingBroker<'a>],
+    spare: &[Vec<RingBroker<'a>>],
+    leader: usize,
+    round: usize,
     count: usize,
-) -> Vec<NodeId> {
-    let leader = turn % live.len();
-    let round = turn / live.len();
+) -> Vec<RingBroker<'a>> {
     let mut chosen = Vec::with_capacity(count);
     chosen.extend(live.get(leader).copied());
     let mut followers: Vec<RingBroker<'_>> = live
@@ -194,7 +278,7 @@ fn replicas(
     for spare in spare {
         take_spread(&mut chosen, spare.clone(), count);
     }
-    chosen.iter().map(|broker| broker.id).collect()
+    chosen
 }
 
 /// Moves candidates to `chosen` until it has `count`: each time the first candidate whose rack has the fewest

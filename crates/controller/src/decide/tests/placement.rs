@@ -1,11 +1,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use types::NodeId;
+use types::{NodeId, TopicId, Uuid};
 
-use crate::decide::placement::place;
+use crate::decide::placement::{new_partition, place};
 use crate::decide::testing::{Cluster, registration};
 
 /// A cluster with this number of brokers in each rack, and the rack of each broker.
@@ -26,7 +27,7 @@ fn racks(sizes: &[usize]) -> (Cluster, BTreeMap<NodeId, usize>) {
 
 fn placed(cluster: &Cluster, count: usize, factor: usize, seed: u8) -> Vec<Vec<NodeId>> {
     let mut random = StdRng::from_seed([seed; 32]);
-    place(&cluster.image, count, factor, &mut random).expect("enough brokers")
+    place(&cluster.image, None, count, factor, &mut random).expect("enough brokers")
 }
 
 /// The largest and the smallest number of occurrences of a broker.
@@ -78,6 +79,88 @@ proptest! {
     }
 }
 
+/// Creates a topic with `counts[0]` partitions and adds the other counts in turn. Returns the replicas of all partitions.
+fn grown(cluster: &Cluster, counts: &[usize], factor: usize, seed: u8) -> Vec<Vec<NodeId>> {
+    let mut random = StdRng::from_seed([seed; 32]);
+    let mut partitions: Vec<Vec<NodeId>> = Vec::new();
+    for count in counts {
+        let id = TopicId(Uuid::ONE);
+        let topic = metadata::v1::Topic {
+            name: "t".to_owned(),
+            topic_id: id.0.as_bytes().to_vec().into(),
+            ..metadata::v1::Topic::default()
+        };
+        let mut records = vec![topic.into()];
+        for (index, replicas) in (0..).zip(&partitions) {
+            let partition = new_partition(&cluster.image, id, index, replicas);
+            records.push(partition.expect("live brokers").into());
+        }
+        let image = match partitions.as_slice() {
+            [] => cluster.image.clone(),
+            _ => {
+                metadata::replay(&cluster.image, cluster.image.offset() + 1, &records)
+                    .expect("replays")
+                    .0
+            }
+        };
+        let added = place(&image, image.topic("t"), *count, factor, &mut random);
+        partitions.extend(added.expect("enough brokers"));
+    }
+    partitions
+}
+
+proptest! {
+    // The placement is a local search. Its bounds are observed and not proven, so the cases are the same in each run.
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(192) })]
+
+    #[test]
+    fn brokers_of_one_rack_get_the_same_number_of_replicas(
+        sizes in proptest::collection::vec(1..5usize, 1..4),
+        counts in proptest::collection::vec(1..25usize, 1..3),
+        factor in 1..5usize,
+        seed: u8,
+    ) {
+        let (cluster, rack_of) = racks(&sizes);
+        let factor = factor.min(rack_of.len());
+        let partitions = grown(&cluster, &counts, factor, seed);
+        // Existing replicas do not move, so added partitions can leave a difference of two.
+        let difference_max = counts.len();
+        for rack in 0..sizes.len() {
+            let in_rack = |broker: &&NodeId| rack_of[*broker] == rack;
+            let replicas = partitions.iter().flatten().filter(in_rack);
+            let (highest, lowest) = load(rack_of.keys().filter(in_rack), replicas);
+            prop_assert!(highest - lowest <= difference_max, "replicas from {lowest} to {highest}");
+        }
+        for replicas in &partitions {
+            let used: BTreeSet<usize> = replicas.iter().map(|node| rack_of[node]).collect();
+            prop_assert_eq!(used.len(), factor.min(sizes.len()));
+        }
+        let leaders = partitions.iter().filter_map(|replicas| replicas.first());
+        let (highest, lowest) = load(rack_of.keys(), leaders);
+        prop_assert!(highest - lowest <= 1, "leaders from {lowest} to {highest}");
+    }
+}
+
+#[test]
+fn equal_racks_give_every_broker_the_same_share() {
+    let cases: [(&[usize], &[usize], usize); 6] = [
+        (&[2, 2], &[8], 2),
+        (&[2, 2, 2], &[6], 3),
+        (&[2, 2, 2], &[12], 3),
+        (&[2, 2, 2], &[18, 18], 3),
+        (&[2, 2, 2], &[5, 7], 3),
+        (&[6], &[12], 3),
+    ];
+    for (sizes, counts, factor) in cases {
+        let (cluster, rack_of) = racks(sizes);
+        for seed in 0..20 {
+            let partitions = grown(&cluster, counts, factor, seed);
+            let (highest, lowest) = load(rack_of.keys(), partitions.iter().flatten());
+            assert_eq!(highest, lowest, "{sizes:?}, {counts:?}, seed {seed}");
+        }
+    }
+}
+
 #[test]
 fn replicas_too_are_spread_where_racks_are_even() {
     for sizes in [&[1, 1, 1][..], &[2, 2, 2], &[3, 3, 3], &[6], &[4, 4]] {
@@ -109,7 +192,7 @@ fn many_topics_of_one_partition_do_not_all_land_on_one_broker() {
     let (cluster, rack_of) = racks(&[3]);
     let mut random = StdRng::from_seed([5; 32]);
     let topics: Vec<NodeId> = (0..300)
-        .map(|_| place(&cluster.image, 1, 1, &mut random).expect("enough")[0][0])
+        .map(|_| place(&cluster.image, None, 1, 1, &mut random).expect("enough")[0][0])
         .collect();
     let (_, lowest) = load(rack_of.keys(), topics.iter());
     assert!(lowest > 60, "{lowest}");
