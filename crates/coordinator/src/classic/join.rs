@@ -173,7 +173,7 @@ impl Group {
                 known.is_some() || self.members.len() < settings.max_size
             }
         };
-        let may_hand_out = self.pending.len() < PENDING_MAX.min(settings.max_size);
+        let may_hand_out = self.pending.len() < PENDING_MAX;
         has_room && (may_hand_out || !member_id.is_empty())
     }
 

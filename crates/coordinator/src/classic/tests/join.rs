@@ -205,10 +205,10 @@ fn a_group_takes_no_more_members_than_its_limit() {
         join b
         < b: 79 b.2
         join c
-        < c: 81
+        < c: 79 c.3
         join a id=a.1
         join b id=b.2
-        join c
+        join c id=c.3
         < c: 81
         +6000
         < @6000 a: joined 1 range a.1* [a.1 b.2]
