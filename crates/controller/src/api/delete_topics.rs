@@ -13,6 +13,8 @@ use crate::decide::{Decision, DeleteTopicRefusal as Refusal, Target, delete_topi
 const IDS_FROM: i16 = 6;
 /// The first version with error messages.
 const TEXT_FROM: i16 = 5;
+/// Older clients do not know `TOPIC_DELETION_DISABLED`.
+const DISABLED_CODE_FROM: i16 = 3;
 
 pub(super) struct Api;
 
@@ -44,7 +46,7 @@ impl AdminApi for Api {
         let targets = targets(version, request);
         let Decision { records, response } = delete_topics(image, context.settings, &targets);
         let responses = response.into_iter().map(|(target, result)| {
-            let (error_code, text) = worded(&result, code);
+            let (error_code, text) = worded(&result, |refusal| code(refusal, version));
             let (name, id) = match result {
                 Ok(deleted) => (Some(deleted.name), deleted.id),
                 Err(_) => (target.name, target.id),
@@ -102,10 +104,11 @@ fn targets(version: i16, request: &DeleteTopicsRequest) -> Vec<Target> {
     targets.collect()
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
+const fn code(refusal: &Refusal, version: i16) -> ErrorCode {
     match refusal {
-        Refusal::Disabled => ErrorCode::TopicDeletionDisabled,
-        Refusal::Nothing
+        Refusal::Disabled if version >= DISABLED_CODE_FROM => ErrorCode::TopicDeletionDisabled,
+        Refusal::Disabled
+        | Refusal::Nothing
         | Refusal::Both
         | Refusal::DuplicateName
         | Refusal::DuplicateId

@@ -70,7 +70,8 @@ pub fn activate(
         }
     };
     records.extend(without_blanks(image));
-    let current = image.controller().map_or(-1, |active| active.epoch);
+    // The first epoch is 1, as in Kafka.
+    let current = image.controller().map_or(0, |active| active.epoch);
     let epoch = current
         .checked_add(1)
         .ok_or(ActivationError::EpochsExhausted(current))?;

@@ -120,8 +120,13 @@ impl Owner {
                     .map_err(Refusal::Invalid)
             }
             Scope::ClientMetrics => {
-                self.check_each(next)
-                    .map_err(Refusal::InvalidOfSubscription)?;
+                // Kafka has one error code for a value of the wrong type, and another for a value out of range.
+                let interval = next.get("interval.ms");
+                let is_number = interval.is_none_or(|text| text.trim().parse::<i32>().is_ok());
+                self.check_each(next).map_err(|invalid| match invalid {
+                    Invalid::Value { .. } if !is_number => Refusal::Invalid(invalid),
+                    _ => Refusal::InvalidOfSubscription(invalid),
+                })?;
                 config::client_metrics::check_match(changed(&current, next))
                     .map_err(Refusal::Invalid)
             }

@@ -38,7 +38,9 @@ pub enum Refusal {
     #[error("Empty {0} not supported")]
     EmptyName(Str),
     /// A connection is counted before its user is known.
-    #[error("A quota is either for an ip, or for a user and a client-id")]
+    #[error(
+        "Invalid quota entity combination: a quota is either for an ip, or for a user and a client-id"
+    )]
     Mixed,
     /// Not an address.
     #[error("{0} is not a valid IP: write an address such as 10.0.0.1")]

@@ -46,10 +46,7 @@ pub enum Refusal {
     #[error(transparent)]
     Assignment(AssignmentRefusal),
     /// The number of replicas would change, which the request does not allow.
-    #[error(
-        "The replication factor would change from {current} to {asked}, but the request does not \
-         allow that."
-    )]
+    #[error("The replication factor is changed from {current} to {asked}")]
     FactorChange {
         /// The current number of replicas.
         current: usize,

@@ -82,8 +82,8 @@ impl Upgrade {
             Ok(()) => Ok(upgrade),
             Err(Unreadable::Bytes) => Err(refuse("the embedded consumer protocol is malformed")),
             Err(Unreadable::UserData) => Err(refuse(
-                "an unsupported custom assignor is in use, whose data would be lost; let its members use \
-                 one of the client's own assignors first",
+                "an unsupported custom assignor is in use. Please refer to the documentation or switch to a \
+                 default assignor before re-attempting the upgrade",
             )),
         }
     }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::frame::{self, RequestHeader};
+use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::wire::{Reader, Segments};
@@ -155,6 +156,18 @@ impl Gate {
                 }
                 Err(reason) => Entry::Refused(None, reason),
             },
+            Some(ApiKey::ApiVersions) if visitor.is_logging_in() => {
+                let response = ApiVersionsResponse {
+                    error_code: ErrorCode::IllegalSaslState.to_wire(),
+                    ..ApiVersionsResponse::default()
+                };
+                let request = read::<ApiVersionsRequest>(frame).ok();
+                let response = request.and_then(|(header, _)| encode(&header, &response));
+                Entry::Refused(
+                    response,
+                    "it sent ApiVersions during the SASL authentication".to_owned(),
+                )
+            }
             Some(ApiKey::ApiVersions) => Entry::Pass(frame),
             _ if principal.is_none() => Entry::Refused(None, self.hint()),
             _ if visitor.is_over() => {

@@ -391,6 +391,9 @@ fn groups_and_subscriptions_have_keys_of_their_own() {
         let (code, _) = tell_one(&mut cluster, SUBSCRIPTION, "m", refused);
         assert_eq!(code, ErrorCode::InvalidRequest.to_wire());
     }
+    let not_a_number = ("interval.ms", SET, Some("soon"));
+    let (code, _) = tell_one(&mut cluster, SUBSCRIPTION, "m", not_a_number);
+    assert_eq!(code, ErrorCode::InvalidConfig.to_wire());
 }
 
 #[test]

@@ -159,6 +159,10 @@ fn nothing_is_deleted_where_deletion_is_off() {
         .map(|topic| topic.error_code)
         .collect();
     assert_eq!(codes, [73, 73]);
+    for (version, code) in [(2, 42), (3, 73)] {
+        let response = cluster.tell(version, &by_name(&["t"]));
+        assert_eq!(response.responses[0].error_code, code);
+    }
     assert!(cluster.image.topic("t").is_some());
 }
 

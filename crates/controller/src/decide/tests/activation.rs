@@ -25,7 +25,7 @@ fn the_first_controller_names_the_cluster_and_sets_its_levels() {
     let (image, _) = metadata::replay(&empty, 0, &decision.records).expect("it fits");
     assert_eq!(image.cluster_id(), Some(&*id));
     let active = image.controller().expect("active");
-    assert_eq!((active.node_id, active.epoch), (NodeId(3), 0));
+    assert_eq!((active.node_id, active.epoch), (NodeId(3), 1));
     // Java clients read these levels: with `transaction.version` 2 they use the second transaction protocol.
     let levels: Vec<_> = image.features().collect();
     assert_eq!(
@@ -85,12 +85,12 @@ fn a_later_controller_only_raises_the_epoch() {
     assert_eq!(
         decision.response,
         Activation {
-            epoch: 1,
+            epoch: 2,
             cluster_id: "J7s9e8PPTKOO47PxzI39VA".to_owned()
         }
     );
     cluster.commit(&decision.records);
-    assert_eq!(cluster.image.controller().map(|c| c.epoch), Some(1));
+    assert_eq!(cluster.image.controller().map(|c| c.epoch), Some(2));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use bytes::Buf as _;
 use protocol::frame::{self, RequestHeader};
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ApiKey, Request};
@@ -124,6 +125,16 @@ async fn a_client_is_served_after_its_login_and_not_before() {
     hasty.send(&[b"hello"]).await;
     assert!(hasty.is_closed().await);
     assert_eq!(server.orders.dispatched.lock().len(), 2);
+}
+
+#[tokio::test]
+async fn api_versions_is_rejected_after_the_sasl_handshake() {
+    let server = start_guarded(Limits::default(), gate());
+    let mut peer = Peer::connect(&server).await;
+    assert_eq!(peer.shake_hands(1, "PLAIN").await.error_code, 0);
+    let response = peer.ask(0, ApiVersionsRequest::default()).await;
+    assert_eq!(response.expect("a response").error_code, 34);
+    assert!(peer.is_closed().await);
 }
 
 #[tokio::test]

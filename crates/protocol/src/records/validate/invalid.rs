@@ -80,13 +80,13 @@ pub enum Invalid {
     #[error("a transactional batch needs a producer id")]
     TransactionWithoutProducer,
     /// Timestamps are too old or too new (`INVALID_TIMESTAMP`).
-    #[error("one or more records have been rejected due to invalid timestamp")]
+    #[error("One or more records have been rejected due to invalid timestamp")]
     Timestamps {
         /// These records, and those without a key if the topic needs one; at most [`RECORD_ERRORS_MAX`].
         records: Vec<RecordError>,
     },
     /// Records have no key, but the topic is compacted (`INVALID_RECORD`).
-    #[error("one or more records have been rejected since a compacted topic needs keys")]
+    #[error("One or more records have been rejected since a compacted topic needs keys")]
     NullKeys {
         /// These records; at most [`RECORD_ERRORS_MAX`].
         records: Vec<RecordError>,
