@@ -2,23 +2,21 @@
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
-use regex::bytes::{Regex, RegexBuilder};
 use types::TimestampMs;
 
 use super::shown::meaning;
 use crate::{ApiError, Result};
 
-/// Each term is compiled, which takes the listener's thread for a moment.
 const TERM_BYTES_MAX: usize = 1000;
 const HEADER_COUNT_MAX: usize = 10;
 
 /// Conditions that a record has to meet, all of them. Texts are found anywhere, in any case.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Filter {
-    text: Option<Regex>,
-    key: Option<Regex>,
+    text: Option<SearchTerm>,
+    key: Option<SearchTerm>,
     /// Names, and texts in their values.
-    headers: Vec<(String, Option<Regex>)>,
+    headers: Vec<(String, Option<SearchTerm>)>,
     /// The latest timestamp.
     pub(super) until: Option<TimestampMs>,
 }
@@ -40,11 +38,11 @@ impl Filter {
         }
         let headers = headers.iter().map(|header| {
             let (name, text) = header.split_once('=').unwrap_or((header, ""));
-            Ok((name.to_owned(), finder(text)?))
+            Ok((name.to_owned(), SearchTerm::new(text)?))
         });
         Ok(Self {
-            text: finder(text)?,
-            key: finder(key)?,
+            text: SearchTerm::new(text)?,
+            key: SearchTerm::new(key)?,
             headers: headers.collect::<Result<_>>()?,
             until,
         })
@@ -52,7 +50,7 @@ impl Filter {
 
     /// Records of internal topics are searched as they are shown.
     pub(super) fn matches(&self, record: &ConsumerRecord) -> bool {
-        let has_header = |(name, text): &(String, Option<Regex>)| {
+        let has_header = |(name, text): &(String, Option<SearchTerm>)| {
             let mut named = record.headers.iter().filter(|it| *it.key == **name);
             named.any(|it| text.as_ref().is_none_or(|text| is_in(text, &it.value)))
         };
@@ -71,35 +69,53 @@ impl Filter {
             Some((key, value)) => (key, value),
             None => (&record.key, &record.value),
         };
-        let is_anywhere = |text: &Regex| {
+        let is_anywhere = |text: &SearchTerm| {
             let mut headers = record.headers.iter();
             is_in(text, key)
                 || is_in(text, value)
-                || headers.any(|it| text.is_match(it.key.as_bytes()) || is_in(text, &it.value))
+                || headers.any(|it| text.is_in(it.key.as_bytes()) || is_in(text, &it.value))
         };
         self.key.as_ref().is_none_or(|text| is_in(text, key))
             && self.text.as_ref().is_none_or(is_anywhere)
     }
 }
 
-fn is_in(text: &Regex, bytes: &Option<Bytes>) -> bool {
-    bytes.as_ref().is_some_and(|bytes| text.is_match(bytes))
+fn is_in(text: &SearchTerm, bytes: &Option<Bytes>) -> bool {
+    bytes.as_ref().is_some_and(|bytes| text.is_in(bytes))
 }
 
-/// A regular expression only for its search without case: the text is taken literally.
-fn finder(text: &str) -> Result<Option<Regex>> {
-    if text.len() > TERM_BYTES_MAX {
-        let message = format!("a text to find has {TERM_BYTES_MAX} bytes at most");
-        return Err(ApiError::bad_input(message));
+/// A text that is searched for literally and in any case. It is not compiled to a regular expression: a substring search
+/// takes linear time whatever the term is.
+#[derive(Clone, Debug)]
+struct SearchTerm {
+    folded: String,
+}
+
+impl SearchTerm {
+    fn new(text: &str) -> Result<Option<Self>> {
+        if text.len() > TERM_BYTES_MAX {
+            let message = format!("a text to find has {TERM_BYTES_MAX} bytes at most");
+            return Err(ApiError::bad_input(message));
+        }
+        let folded = fold_case(text);
+        Ok((!folded.is_empty()).then_some(Self { folded }))
     }
-    if text.is_empty() {
-        return Ok(None);
+
+    fn is_in(&self, bytes: &[u8]) -> bool {
+        let mut chunks = bytes.utf8_chunks().map(|chunk| chunk.valid());
+        chunks.any(|text| {
+            if self.folded.is_ascii() {
+                text.len() >= self.folded.len() && text.to_ascii_lowercase().contains(&self.folded)
+            } else {
+                !text.is_ascii() && fold_case(text).contains(&self.folded)
+            }
+        })
     }
-    let mut builder = RegexBuilder::new(&regex::escape(text));
-    let built = builder.case_insensitive(true).build();
-    built
-        .map(Some)
-        .map_err(|error| ApiError::bad_input(error.to_string()))
+}
+
+/// Lower case, in which the two forms of the Greek sigma are the same letter.
+fn fold_case(text: &str) -> String {
+    text.to_lowercase().replace('ς', "σ")
 }
 
 #[cfg(test)]
@@ -129,6 +145,15 @@ mod tests {
             assert!(finds(text, "", "", None), "{text}");
         }
         assert!(!finds("B.got", "", "", None));
+    }
+
+    #[test]
+    fn case_is_ignored_in_every_script() {
+        for (term, text) in [("ΟΔΟΣ", "οδοσήμανση"), ("οδος", "ΟΔΟΣΗ"), ("ЁЖ", "ёжик")]
+        {
+            let term = SearchTerm::new(term).expect("valid").expect("not empty");
+            assert!(term.is_in(text.as_bytes()), "{text}");
+        }
     }
 
     #[test]
