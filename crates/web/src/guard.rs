@@ -93,8 +93,8 @@ pub(crate) async fn until_out(app: App, peer: Peer, headers: HeaderMap) {
     }
 }
 
-/// Refuses what a page of another site has a user's browser send.
-pub(crate) fn check_origin(app: &App, headers: &HeaderMap) -> Result<()> {
+/// Rejects a `Host` that DNS rebinding could have pointed at this node.
+pub(crate) fn check_host(app: &App, headers: &HeaderMap) -> Result<()> {
     let host = headers.get(HOST).map(|it| it.to_str().unwrap_or("?."));
     // With logins a page of another site gains nothing: the browser has no cookie for its name.
     if !matches!(app.way(None), Way::LogIn(..))
@@ -103,27 +103,47 @@ pub(crate) fn check_origin(app: &App, headers: &HeaderMap) -> Result<()> {
         let refusal = ApiError::forbidden(format!("this node does not know itself as {host}"));
         return Err(refusal.hint("use its address, or add the name to http.allowed.hosts"));
     }
-    if headers
-        .get("sec-fetch-site")
-        .is_some_and(|it| it == "cross-site")
-        && headers
-            .get("sec-fetch-mode")
-            .is_none_or(|it| it != "navigate")
-    {
-        return Err(ApiError::forbidden("pages of other sites may not ask"));
-    }
     Ok(())
+}
+
+/// Rejects every request that a browser marks as coming from a page of another origin. Navigations count too, because
+/// a `GET` on the REST proxy advances a consumer.
+pub(crate) fn check_same_origin(headers: &HeaderMap) -> Result<()> {
+    match fetch_metadata(headers, "sec-fetch-site") {
+        Some("cross-site" | "same-site") => Err(cross_site()),
+        _ => Ok(()),
+    }
+}
+
+/// Other sites may link to the console's port, as Prometheus links to `/metrics`, but may not load it in a frame.
+fn check_same_site_or_link(headers: &HeaderMap) -> Result<()> {
+    let is_link = fetch_metadata(headers, "sec-fetch-mode") == Some("navigate")
+        && fetch_metadata(headers, "sec-fetch-dest").is_none_or(|target| target == "document");
+    match fetch_metadata(headers, "sec-fetch-site") {
+        Some("cross-site") if !is_link => Err(cross_site()),
+        _ => Ok(()),
+    }
+}
+
+fn fetch_metadata<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+    headers.get(name)?.to_str().ok()
+}
+
+fn cross_site() -> ApiError {
+    ApiError::forbidden("requests from pages of other sites are not allowed")
+}
+
+pub(crate) fn not_json() -> ApiError {
+    let status = StatusCode::UNSUPPORTED_MEDIA_TYPE;
+    ApiError::new(status, "the body has to be JSON").hint("send Content-Type: application/json")
 }
 
 fn check(app: &App, request: &Request) -> Result<()> {
     let (method, headers) = (request.method(), request.headers());
-    check_origin(app, headers)?;
+    check_host(app, headers)?;
+    check_same_site_or_link(headers)?;
     if method == Method::POST && !headers.contains_key(OF_CONSOLE) && !has_json(headers) {
-        let refusal = ApiError::new(
-            StatusCode::UNSUPPORTED_MEDIA_TYPE,
-            "the body has to be JSON",
-        );
-        return Err(refusal.hint("send Content-Type: application/json"));
+        return Err(not_json());
     }
     let is_change = !method.is_safe() && request.uri().path() != "/api/v1/session";
     if is_change && app.config().http.is_read_only {

@@ -9,7 +9,8 @@ use percent_encoding::percent_decode_str;
 use registry::{BODY_BYTES_MAX, Call, Reply};
 use serde_json::json;
 
-use crate::service::{self, Refusal, Result, Room, respond};
+use crate::body_budget::BodyBudget;
+use crate::service::{self, Refusal, Result, respond};
 use crate::{App, Viewer, guard};
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
@@ -19,7 +20,7 @@ pub(crate) fn router(app: App) -> Router {
         .route("/v1/metadata/id", get(id))
         .route("/v1/metadata/version", get(version))
         .fallback(call)
-        .layer(Extension(Room::default()))
+        .layer(Extension(BodyBudget::default()))
         .layer(from_fn_with_state(app.clone(), service::admit))
         .layer(from_fn(guard::everything))
         .with_state(app)
@@ -42,7 +43,7 @@ async fn version(State(app): State<App>) -> Response {
 
 async fn call(
     Extension(viewer): Extension<Viewer>,
-    Extension(room): Extension<Room>,
+    Extension(budget): Extension<BodyBudget>,
     Query(query): Query<Vec<(String, String)>>,
     request: Request,
 ) -> Result<Response> {
@@ -51,7 +52,7 @@ async fn call(
     let path = parts.map(|it| percent_decode_str(it).decode_utf8().map(Into::into));
     let path = path.collect::<Result<_, _>>().map_err(no_text)?;
     let method = request.method().as_str().replace("HEAD", "GET");
-    let (body, _held) = room.read(request, BODY_BYTES_MAX).await?;
+    let (body, _reservation) = budget.read(request, BODY_BYTES_MAX).await?;
     let call = Call {
         method,
         path,

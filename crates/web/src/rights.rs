@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use security::Principal;
 use security::acl::{Acls, CLUSTER, Caller, Guard, Operation, Policy, ResourceKind};
+use types::ErrorCode;
 
 use crate::{ApiError, App, Result};
 
@@ -35,6 +36,37 @@ impl Rights {
 
     pub(crate) fn guard(&self) -> Guard<'_> {
         self.caller().map_or(Guard::OPEN, Guard::of)
+    }
+
+    /// Rejects an operation with the error that a broker would return, so that a route need not parse the body first.
+    pub(crate) fn authorize(
+        &self,
+        operation: Operation,
+        kind: ResourceKind,
+        name: &str,
+    ) -> Result<()> {
+        if self.guard().may(operation, kind, name) {
+            return Ok(());
+        }
+        let code = match kind {
+            ResourceKind::Topic => ErrorCode::TopicAuthorizationFailed,
+            ResourceKind::Group => ErrorCode::GroupAuthorizationFailed,
+            _ => ErrorCode::ClusterAuthorizationFailed,
+        };
+        let action = format!("{operation} on {kind} {name}");
+        Err(client::Error::refused(code.to_wire(), None, action).into())
+    }
+
+    /// Rejects a user who may create no topic of any name.
+    pub(crate) fn authorize_topic_creation(&self) -> Result<()> {
+        let guard = self.guard();
+        if guard.may(Operation::Create, ResourceKind::Cluster, CLUSTER)
+            || guard.may_with_any(Operation::Create, ResourceKind::Topic)
+        {
+            return Ok(());
+        }
+        let code = ErrorCode::TopicAuthorizationFailed.to_wire();
+        Err(client::Error::refused(code, None, "create a topic".to_owned()).into())
     }
 
     /// Rejects a user without `Describe` on the cluster. `subject` begins the message.

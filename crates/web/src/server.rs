@@ -4,10 +4,16 @@ use std::collections::HashMap;
 use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock, Weak};
+use std::task::Poll;
 use std::thread;
 use std::time::Duration;
 
 use axum::Router;
+use axum::body::{Body, BodyDataStream, HttpBody as _};
+use axum::extract::Request;
+use axum::http::Uri;
+use axum::http::header::EXPECT;
+use futures_util::{StreamExt as _, stream};
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -17,7 +23,7 @@ use parking_lot::Mutex;
 use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Builder;
+use tokio::runtime::{Builder, Handle};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -36,6 +42,8 @@ const HEAD_WITHIN: Duration = Duration::from_secs(20);
 const HEAD_BYTES_MAX: usize = 64 << 10;
 /// A connection is closed whose peer has taken nothing for so long: its answer holds memory.
 const UNREAD_MAX_MS: u32 = 30_000;
+/// How long the rest of a rejected request is read and discarded.
+const DISCARD_WITHIN: Duration = Duration::from_secs(10);
 /// After `accept` has failed, as it does while no file can be opened.
 const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 
@@ -199,7 +207,10 @@ async fn answer(
     let router = TowerToHyperService::new(router);
     let service = service_fn(move |mut request: hyper::Request<_>| {
         request.extensions_mut().insert(peer.clone());
-        router.call(request)
+        if let Some(uri) = without_trailing_slash(request.uri()) {
+            *request.uri_mut() = uri;
+        }
+        router.call(discarding_unread_body(request.map(Body::new)))
     });
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new())
@@ -207,4 +218,46 @@ async fn answer(
         .max_buf_size(HEAD_BYTES_MAX);
     let served = http.serve_connection(TokioIo::new(io), service).await;
     served.map_err(io::Error::other)
+}
+
+/// Confluent's servers ignore a trailing slash, and scripts rely on that. `None` if there is none to remove.
+fn without_trailing_slash(uri: &Uri) -> Option<Uri> {
+    let path = uri.path().strip_suffix('/');
+    let path = path.filter(|path| !path.is_empty())?;
+    let query = uri.query().map(|query| format!("?{query}"));
+    format!("{path}{}", query.unwrap_or_default()).parse().ok()
+}
+
+/// Routes reject a request before they read its body. If the connection were closed then, a client that is still
+/// sending would see a reset instead of the response.
+fn discarding_unread_body(request: Request) -> Request {
+    // A client that waits for `100 Continue` does not send the body of a rejected request.
+    if request.body().is_end_stream() || request.headers().contains_key(EXPECT) {
+        return request;
+    }
+    request.map(|body| {
+        let mut unread = UnreadBody(Some(body.into_data_stream()));
+        Body::from_stream(stream::poll_fn(move |context| {
+            let Some(chunks) = &mut unread.0 else {
+                return Poll::Ready(None);
+            };
+            let polled = chunks.poll_next_unpin(context);
+            if matches!(polled, Poll::Ready(None)) {
+                unread.0 = None;
+            }
+            polled
+        }))
+    })
+}
+
+/// The rest of a request body, which is read and discarded when this is dropped.
+struct UnreadBody(Option<BodyDataStream>);
+
+impl Drop for UnreadBody {
+    fn drop(&mut self) {
+        if let (Some(mut chunks), Ok(runtime)) = (self.0.take(), Handle::try_current()) {
+            let discard = async move { while let Some(Ok(_chunk)) = chunks.next().await {} };
+            runtime.spawn(timeout(DISCARD_WITHIN, discard));
+        }
+    }
 }

@@ -1,20 +1,14 @@
-//! What the schema registry and the REST proxy share: who is let in, how much is read, and the form of refusals.
+//! What the schema registry and the REST proxy share: authentication, and the form of errors.
 
-use std::fmt::Display;
-use std::sync::Arc;
+use std::fmt::{self, Display, Write as _};
 use std::time::Duration;
 
-use axum::body::to_bytes;
 use axum::extract::{Request, State};
-use axum::http::header::{
-    CONTENT_LENGTH, CONTENT_TYPE, ORIGIN, TRANSFER_ENCODING, WWW_AUTHENTICATE,
-};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_TYPE, ORIGIN, WWW_AUTHENTICATE};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use bytes::Bytes;
 use registry::Reply;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep};
 use types::ErrorCode;
 
@@ -22,8 +16,8 @@ use crate::guard::{self, CHALLENGE};
 use crate::peer::Peer;
 use crate::{ApiError, App, Readiness, Viewer};
 
-/// Of the bodies of one service that are in memory at once. As JSON in memory they take several times as much.
-const BODIES_BYTES_MAX: usize = 32 << 20;
+/// An error message may quote the request, and escapes make a quotation several times as long as the original.
+const MESSAGE_BYTES_MAX: usize = 8 << 10;
 
 const START_WITHIN: Duration = Duration::from_secs(15);
 
@@ -40,9 +34,28 @@ pub(crate) struct Refusal {
 
 impl Refusal {
     pub(crate) fn new(code: u16, message: impl Display) -> Self {
-        let message = message.to_string();
+        let message = excerpt(message);
         Self { code, message }
     }
+}
+
+/// Formats an error message up to [`MESSAGE_BYTES_MAX`].
+pub(crate) fn excerpt(message: impl Display) -> String {
+    struct BoundedText(String);
+
+    impl fmt::Write for BoundedText {
+        fn write_str(&mut self, text: &str) -> fmt::Result {
+            let end = text.floor_char_boundary(MESSAGE_BYTES_MAX - self.0.len());
+            self.0.push_str(&text[..end]);
+            (end == text.len()).then_some(()).ok_or(fmt::Error)
+        }
+    }
+
+    let mut text = BoundedText(String::new());
+    if write!(text, "{message}").is_err() {
+        text.0.push('…');
+    }
+    text.0
 }
 
 impl From<ApiError> for Refusal {
@@ -102,7 +115,8 @@ pub(crate) async fn admit(
     next: Next,
 ) -> Result<Response> {
     let headers = request.headers();
-    guard::check_origin(&app, headers)?;
+    guard::check_host(&app, headers)?;
+    guard::check_same_origin(headers)?;
     // A page of another site can send a form or plain text without asking first, and has to name its origin then.
     let is_binary = guard::media_type(headers).is_none_or(|it| it == "application/octet-stream");
     if !request.method().is_safe()
@@ -135,56 +149,14 @@ async fn wait_for_start(app: &App) {
     }
 }
 
-/// Bounds the memory of a service's bodies.
-#[derive(Clone, Debug)]
-pub(crate) struct Room(Arc<Semaphore>);
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-impl Default for Room {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(BODIES_BYTES_MAX)))
-    }
-}
-
-/// Part of the room, which is free again when this is dropped.
-pub(crate) type Held = Option<OwnedSemaphorePermit>;
-
-impl Room {
-    /// Waits for room for the body, or for `bytes_max` of it.
-    pub(crate) async fn hold(&self, headers: &HeaderMap, bytes_max: usize) -> Held {
-        let bytes = u32::try_from(announced(headers).unwrap_or(bytes_max).min(bytes_max)).ok()?;
-        // A request without a body does not wait behind those that have one.
-        let room = (bytes > 0).then(|| Arc::clone(&self.0))?;
-        room.acquire_many_owned(bytes).await.ok()
-    }
-
-    /// Reads a whole body. One that is announced as too large is refused unread.
-    pub(crate) async fn read(&self, request: Request, bytes_max: usize) -> Result<(Bytes, Held)> {
-        let too_large = || {
-            Refusal::new(
-                413,
-                format_args!(
-                    "The body is incomplete, or has more than {} MiB",
-                    bytes_max >> 20
-                ),
-            )
-        };
-        if announced(request.headers()).is_some_and(|it| it > bytes_max) {
-            return Err(too_large());
-        }
-        let held = self.hold(request.headers(), bytes_max).await;
-        let body = to_bytes(request.into_body(), bytes_max).await;
-        let body = body.map_err(|_incomplete| too_large())?;
-        // One that came in chunks has held the most that it could have needed.
-        let held = held.and_then(|mut it| it.split(body.len()));
-        Ok((body, held))
-    }
-}
-
-/// `None` for a body that comes in chunks.
-fn announced(headers: &HeaderMap) -> Option<usize> {
-    match headers.get(CONTENT_LENGTH) {
-        _ if headers.contains_key(TRANSFER_ENCODING) => None,
-        Some(length) => length.to_str().ok()?.parse().ok(),
-        None => Some(0),
+    #[test]
+    fn a_long_message_is_cut_between_characters() {
+        let message = Refusal::new(422, format_args!("x{}", "é".repeat(1 << 20))).message;
+        assert!(message.len() < MESSAGE_BYTES_MAX + 4 && message.ends_with("é…"));
+        assert_eq!(Refusal::new(422, "short").message, "short");
     }
 }

@@ -2,18 +2,15 @@
 
 use std::sync::LazyLock;
 
-use axum::extract::DefaultBodyLimit;
 use axum::http::header::CONTENT_TYPE;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::Html;
 use axum::routing::get;
-use axum::{Json, Router};
+use axum::{Extension, Json, Router};
 use serde_json::Value;
 
+use crate::body_budget::BodyBudget;
 use crate::{App, api, assets, guard, probes, reference, scrape};
-
-/// Routes read a body only of users who are let in. The one that takes records has a limit of its own.
-const BODY_BYTES_MAX: usize = 256 << 10;
 
 const LINKS: &str = r#"<a href="/api/v1/openapi.json">openapi.json</a> · <a href="/">console</a>"#;
 
@@ -27,7 +24,7 @@ pub(crate) fn router(app: App) -> Router {
         .nest("/api/v1", api)
         .route("/metrics", get(scrape::get))
         .route("/healthz/cluster", get(probes::cluster))
-        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .layer(Extension(BodyBudget::default()))
         .route_layer(from_fn_with_state(app.clone(), guard::data))
         .route("/healthz/live", get(probes::live))
         .route("/healthz/ready", get(probes::ready))

@@ -1,14 +1,14 @@
 //! `/session`: who asks, logging in and out.
 
-use axum::Json;
-use axum::body::{Body, to_bytes};
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::header::SET_COOKIE;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::IntoResponse;
+use axum::{Extension, Json};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::body_budget::BodyBudget;
 use crate::credentials::{self, Credentials, Login};
 use crate::peer::Peer;
 use crate::viewer::logged_in;
@@ -82,9 +82,11 @@ pub(super) async fn session(
 pub(super) async fn log_in(
     State(app): State<App>,
     peer: Peer,
-    body: Body,
+    Extension(budget): Extension<BodyBudget>,
+    request: Request,
 ) -> Result<impl IntoResponse> {
-    let bytes = to_bytes(body, LOGIN_BYTES_MAX).await.unwrap_or_default();
+    let body = budget.read(request, LOGIN_BYTES_MAX).await;
+    let bytes = body.map(|(bytes, _reservation)| bytes).unwrap_or_default();
     // The parser's own words might quote the password.
     let login: Login = serde_json::from_slice(&bytes).map_err(|_quoting| {
         ApiError::bad_input(format!(

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use client::admin::NewOffset;
 use client::{Error, IsolationLevel, OffsetSpec};
@@ -18,6 +18,8 @@ use utoipa::ToSchema;
 use super::find;
 use crate::api::group_name::{GroupName, GroupNameParams};
 use crate::changes::{carry_out, only, refuse_if_all_failed};
+use crate::json_body::{BODY_BYTES_MAX, read_json};
+use crate::service::excerpt;
 use crate::{ApiError, App, Result, Viewer};
 
 /// Where a group is to go on.
@@ -80,11 +82,13 @@ pub(super) async fn reset_offsets(
     State(app): State<App>,
     viewer: Viewer,
     GroupName(name): GroupName,
-    Json(reset): Json<Reset>,
+    request: Request,
 ) -> Result<Json<ResetDone>> {
-    let target = target(&reset.to, app.clock().wall_ms())?;
+    // Finding the group first rejects a user who may not describe it before the body is parsed.
     let survey = Survey::of_cluster(viewer.admin()).await?;
     let (_, standing) = Box::pin(find::standing(&survey, &name)).await?;
+    let (reset, _reservation) = read_json::<Reset>(&viewer, request, BODY_BYTES_MAX).await?;
+    let target = target(&reset.to, app.clock().wall_ms())?;
     let has_members = !standing.group.members.is_empty();
     if has_members && !reset.dry_run {
         return Err(is_active(&name));
@@ -132,7 +136,8 @@ pub(super) async fn delete_group(viewer: Viewer, GroupName(name): GroupName) -> 
 fn target(text: &str, now_ms: TimestampMs) -> Result<Target> {
     match Target::parse(text, now_ms) {
         Ok(Target::File(_)) | Err(_) => {
-            let refusal = ApiError::bad_input(format!("a group cannot be reset to {text:?}"));
+            let refusal =
+                ApiError::bad_input(excerpt(format_args!("a group cannot be reset to {text:?}")));
             Err(refusal.hint("write start, end, current, 42, +10, -10, @TIME or group:OTHER"))
         }
         Ok(target) => Ok(target),

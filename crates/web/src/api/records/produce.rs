@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::extract::{DefaultBodyLimit, FromRequest as _, Path, Request, State};
+use axum::extract::{Path, Request, State};
 use axum::{Extension, Json};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,13 +14,16 @@ use inspect::bytes_text::from_hex;
 use inspect::survey::Survey;
 use inspect::topics::{chosen, keys};
 use rand::seq::IteratorRandom as _;
+use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
 use types::PartitionIndex;
 use utoipa::ToSchema;
 
-use super::payload::{Payload, at_most};
+use super::payload::Payload;
 use super::seats::Seats;
 use crate::changes::{CHANGE_WITHIN, carry_out, refuse_if_all_failed};
+use crate::json_body::{at_most, read_json};
 use crate::records::{offsets, size_bytes};
 use crate::{ApiError, App, Result, Viewer};
 
@@ -30,6 +33,8 @@ const HEADER_COUNT_MAX: usize = 1000;
 const BYTES_MAX: usize = 16 << 20;
 /// What a header counts besides its bytes, so that a request has a bounded number of empty ones.
 const HEADER_COST_BYTES: usize = 16;
+/// What the producer may buffer besides one record, however often the record is repeated.
+const BUFFER_BYTES: usize = 256 << 10;
 
 /// A record to write.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -75,14 +80,15 @@ pub(super) async fn produce_records(
     viewer: Viewer,
     Extension(seats): Extension<Seats>,
     Path(name): Path<String>,
-    mut request: Request,
+    request: Request,
 ) -> Result<Json<Produced>> {
-    // The body may be large: it is read only with a seat.
+    let rights = viewer.rights()?;
+    rights.authorize(Operation::Write, ResourceKind::Topic, &name)?;
+    let (produce, _reservation) = read_json::<Produce>(&viewer, request, BYTES_MAX).await?;
+    // The seat is taken after the upload, so that slow uploads keep no other request for records out.
     let _seat = seats.brief().await?;
-    DefaultBodyLimit::max(BYTES_MAX).apply(&mut request);
-    let body = Json::<Produce>::from_request(request, &()).await;
-    let Json(produce) = body.map_err(|error| ApiError::new(error.status(), error.body_text()))?;
-    let (mut record, count) = produce.into_record(&name)?;
+    let topic_name = name.clone();
+    let (mut record, count) = spawn_blocking(move || produce.into_record(&topic_name)).await??;
     let (mut survey, topic) = Survey::of_topic(viewer.admin(), &name).await?;
     let now_ms = app.clock().wall_ms();
     record.partition = Some(partition(&mut survey, &topic, &record).await?);
@@ -154,8 +160,7 @@ async fn partition(survey: &mut Survey, topic: &Topic, record: &Record) -> Resul
 
 /// Returns the receipt of the last record, once all are written.
 async fn write(admin: Admin, record: Record, count: usize) -> client::Result<Receipt> {
-    // With room for what the producer reserves besides a record's bytes.
-    let room_bytes = 2 * BYTES_MAX;
+    let room_bytes = size_bytes(&record.key, &record.value, &record.headers) + BUFFER_BYTES;
     let config = ProducerConfig {
         buffer_bytes: room_bytes,
         request_bytes_max: room_bytes,

@@ -7,17 +7,19 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::Path;
+use axum::extract::{Path, Request};
 use axum::http::StatusCode;
 use client::admin::{self, AlterOp, ConfigEntry, ConfigSource};
 use client::metadata::Topic;
 use inspect::topics::wait_until;
+use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 use utoipa::ToSchema;
 
 use super::detail::{configs, resource};
 use crate::changes::{carry_out, only};
+use crate::json_body::{BODY_BYTES_MAX, CONFIG_COUNT_MAX, at_most, entries_at_most, read_json};
 use crate::{Result, Viewer};
 
 const SHOWN_WITHIN: Duration = Duration::from_secs(1);
@@ -30,7 +32,10 @@ pub(super) struct NewTopic {
     name: String,
     partitions: Option<i32>,
     replication_factor: Option<i16>,
-    #[serde(default)]
+    #[serde(
+        default,
+        deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
+    )]
     configs: BTreeMap<String, String>,
     /// Only checks whether it could be done.
     #[serde(default)]
@@ -50,10 +55,13 @@ pub(super) struct Created {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct ConfigChanges {
-    #[serde(default)]
+    #[serde(
+        default,
+        deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
+    )]
     set: BTreeMap<String, String>,
     /// These get their defaults again.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "at_most::<_, _, CONFIG_COUNT_MAX>")]
     unset: Vec<String>,
     /// Only checks whether it could be done.
     #[serde(default)]
@@ -78,8 +86,10 @@ pub(super) struct MorePartitions {
 ))]
 pub(super) async fn create_topic(
     viewer: Viewer,
-    Json(new): Json<NewTopic>,
+    request: Request,
 ) -> Result<(StatusCode, Json<Created>)> {
+    viewer.rights()?.authorize_topic_creation()?;
+    let (new, _reservation) = read_json::<NewTopic>(&viewer, request, BODY_BYTES_MAX).await?;
     let wanted = [admin::NewTopic {
         name: new.name,
         partition_count: new.partitions,
@@ -124,8 +134,12 @@ pub(super) async fn delete_topic(viewer: Viewer, Path(name): Path<String>) -> Re
 pub(super) async fn change_topic_configs(
     viewer: Viewer,
     Path(name): Path<String>,
-    Json(asked): Json<ConfigChanges>,
+    request: Request,
 ) -> Result<StatusCode> {
+    let rights = viewer.rights()?;
+    rights.authorize(Operation::AlterConfigs, ResourceKind::Topic, &name)?;
+    let (asked, _reservation) =
+        read_json::<ConfigChanges>(&viewer, request, BODY_BYTES_MAX).await?;
     let set = asked
         .set
         .into_iter()
@@ -153,8 +167,12 @@ pub(super) async fn change_topic_configs(
 pub(super) async fn add_partitions(
     viewer: Viewer,
     Path(name): Path<String>,
-    Json(more): Json<MorePartitions>,
+    request: Request,
 ) -> Result<StatusCode> {
+    let rights = viewer.rights()?;
+    rights.authorize(Operation::Alter, ResourceKind::Topic, &name)?;
+    let (more, _reservation) =
+        read_json::<MorePartitions>(&viewer, request, BODY_BYTES_MAX).await?;
     let (name, MorePartitions { to, dry_run }) = (name.as_str(), more);
     let add =
         |admin: client::Admin| async move { admin.create_partitions(name, to, dry_run).await };

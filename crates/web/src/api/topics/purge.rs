@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use axum::Json;
-use axum::extract::Path;
+use axum::extract::{Path, Request};
 use client::{Error, IsolationLevel, OffsetSpec};
 use inspect::numbers::natural;
 use inspect::offsets::{Offsets, Point};
 use inspect::survey::Survey;
 use inspect::topics::{chosen, keys};
+use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
 use types::{Offset, TopicPartition};
 use utoipa::ToSchema;
@@ -16,6 +17,7 @@ use utoipa::ToSchema;
 use super::detail::configs;
 use super::list::{CLEANUP_POLICY, value};
 use crate::changes::{carry_out, refuse_if_all_failed};
+use crate::json_body::{BODY_BYTES_MAX, read_json};
 use crate::{ApiError, Result, Viewer};
 
 /// Which records are to go.
@@ -60,8 +62,12 @@ struct PurgedPartition {
 pub(super) async fn purge_records(
     viewer: Viewer,
     Path(name): Path<String>,
-    Json(purge): Json<Purge>,
+    request: Request,
 ) -> Result<Json<Purged>> {
+    // A dry run needs no more than `Describe`.
+    let rights = viewer.rights()?;
+    rights.authorize(Operation::Describe, ResourceKind::Topic, &name)?;
+    let (purge, _reservation) = read_json::<Purge>(&viewer, request, BODY_BYTES_MAX).await?;
     let point = first_kept(purge.before.as_deref().unwrap_or("end"))?;
     let (survey, topic) = Survey::of_topic(viewer.admin(), &name).await?;
     let keys = keys(&topic, &chosen(&topic, purge.partitions.as_deref())?);
