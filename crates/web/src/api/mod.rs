@@ -29,6 +29,7 @@ use utoipa_axum::routes;
 use crate::{App, ErrorBody};
 
 pub use config::Config;
+pub(crate) use groups::find::standing as find_group;
 pub use unreached::Unreached;
 
 #[derive(OpenApi)]

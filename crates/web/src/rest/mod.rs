@@ -1,5 +1,5 @@
-//! The REST proxy: version 2 of the API that Confluent's proxy and Redpanda's have, and of version 3 the clusters, topics
-//! and records. Like the console it is a Kafka client of the user who asks.
+//! The REST proxy: version 2 of the API that Confluent's proxy and Redpanda's have, and of version 3 the clusters, topics,
+//! records, configs, consumer groups and ACLs. Like the console it is a Kafka client of the user who asks.
 
 #![allow(
     unused_qualifications,
@@ -11,9 +11,14 @@ mod consumers;
 mod embedded;
 mod instance;
 mod instances;
+mod json;
+mod json_stream;
 mod produce;
 mod topics;
 mod v3;
+mod v3_acls;
+mod v3_configs;
+mod v3_groups;
 mod v3_records;
 
 use std::sync::LazyLock;
@@ -28,7 +33,8 @@ use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::service::{self, Refusal, Room};
+use crate::body_budget::BodyBudget;
+use crate::service::{self, Refusal};
 use crate::{App, guard, reference};
 
 const LINKS: &str = r#"<a href="/openapi.json">openapi.json</a>"#;
@@ -50,7 +56,7 @@ pub(crate) fn router(app: App) -> Router {
     let (routes, _description) = routes().split_for_parts();
     let style = [(CONTENT_TYPE, "text/css; charset=utf-8")];
     routes
-        .layer(Extension(Room::default()))
+        .layer(Extension(BodyBudget::default()))
         .layer(Extension(v3_records::Streams::default()))
         .layer(Extension(embedded::Parsed::default()))
         .layer(Extension(instances::Instances::default()))
@@ -96,7 +102,9 @@ fn routes() -> OpenApiRouter<App> {
         .routes(routes!(v3::get_topic, v3::grow_topic, v3::delete_topic))
         .routes(routes!(v3::list_partitions))
         .routes(routes!(v3::get_partition))
-        .routes(routes!(v3::list_configs))
-        .routes(routes!(v3::get_config, v3::set_config, v3::reset_config))
+        .merge(v3_configs::routes())
+        .merge(v3_groups::routes())
+        .merge(v3_acls::routes())
         .routes(routes!(v3_records::produce_records))
+        .routes(routes!(v3_records::produce_batch))
 }

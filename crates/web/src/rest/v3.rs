@@ -1,18 +1,24 @@
-//! Version 3: the cluster, its brokers, and its topics with their partitions and configs.
+//! Version 3: the cluster, its brokers, and its topics with their partitions.
 
-use axum::extract::{FromRequestParts, Path, State};
+use std::collections::BTreeMap;
+
+use axum::extract::{FromRequest as _, FromRequestParts, Path, Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::{HeaderMap, Method, StatusCode};
 use axum::{Extension, Json};
-use client::admin::{AlterOp, ConfigEntry, ConfigSource, NewTopic};
+use client::admin::NewTopic;
 use client::metadata::{Broker, Partition, Topic};
+use security::acl::{Operation, ResourceKind};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use utoipa::{IntoParams, ToSchema};
 
 use super::body::{Body, address};
-use super::topics::{find, resource};
+use super::topics::find;
+use crate::body_budget::BodyReservation;
 use crate::changes::{carry_out, only};
+use crate::json_body::CONFIG_COUNT_MAX;
 use crate::service::{Refusal, Result};
 use crate::{ApiError, App, Viewer};
 
@@ -43,12 +49,14 @@ impl FromRequestParts<App> for Cluster {
             .node()
             .cluster_id()
             .ok_or_else(|| ApiError::starting(app.node().readiness()))?;
-        let is_change =
-            !parts.method.is_safe() && parts.uri.path().split('/').nth(6) != Some("records");
-        if is_change && app.config().http.is_read_only {
+        let is_produce = matches!(
+            parts.uri.path().split('/').nth(6),
+            Some("records" | "records:batch")
+        ) && parts.method == Method::POST;
+        if !parts.method.is_safe() && !is_produce && app.config().http.is_read_only {
             return Err(Refusal::new(
                 40301,
-                "This node changes no topics over HTTP: it has http.read.only",
+                "This node changes no topics, configs or ACLs over HTTP: it has http.read.only",
             ));
         }
         match parts.uri.path().split('/').nth(3) {
@@ -65,7 +73,7 @@ impl FromRequestParts<App> for Cluster {
 }
 
 impl Cluster {
-    fn link(&self, path: &[&str]) -> String {
+    pub(super) fn link(&self, path: &[&str]) -> String {
         address(
             &self.viewer,
             &self.headers,
@@ -73,12 +81,12 @@ impl Cluster {
         )
     }
 
-    fn related(&self, path: &[&str]) -> Value {
+    pub(super) fn related(&self, path: &[&str]) -> Value {
         json!({ "related": self.link(path) })
     }
 
     /// Something at this path below the cluster.
-    fn object(&self, kind: &str, path: &[&str], fields: Value) -> Value {
+    pub(super) fn object(&self, kind: &str, path: &[&str], fields: Value) -> Value {
         let steps = path
             .chunks(2)
             .map(|step| format!("/{}", step.join("=").replacen("s=", "=", 1)));
@@ -91,7 +99,12 @@ impl Cluster {
             .collect()
     }
 
-    fn list(&self, kind: &str, path: &[&str], data: impl Iterator<Item = Value>) -> Json<Value> {
+    pub(super) fn list(
+        &self,
+        kind: &str,
+        path: &[&str],
+        data: impl Iterator<Item = Value>,
+    ) -> Json<Value> {
         Json(
             json!({ "kind": kind, "metadata": { "self": self.link(path), "next": null }, "data": data.collect::<Value>() }),
         )
@@ -107,28 +120,42 @@ impl Cluster {
             .to_string();
         let links = json!({
             "controller": self.related(&["brokers", &controller]),
+            "acls": self.related(&["acls"]),
             "brokers": self.related(&["brokers"]),
+            "broker_configs": self.related(&["broker-configs"]),
+            "consumer_groups": self.related(&["consumer-groups"]),
             "topics": self.related(&["topics"]),
         });
         Ok(self.object("KafkaCluster", &[], links))
     }
 
-    async fn brokers(&self) -> Result<Vec<Value>> {
-        let shown = |Broker { id, address, rack }| {
-            let fields = json!({ "broker_id": id, "host": address.host, "port": address.port, "rack": rack });
-            self.object("KafkaBroker", &["brokers", &id.to_string()], fields)
-        };
-        let all = self
-            .viewer
-            .admin()
-            .describe_cluster()
+    /// The brokers that are not fenced.
+    pub(super) async fn brokers(&self) -> Result<Vec<Broker>> {
+        let all = self.viewer.admin().describe_cluster().await?.brokers;
+        let live = all
+            .into_iter()
+            .filter(|described| described.is_fenced != Some(true));
+        Ok(live.map(|described| described.broker).collect())
+    }
+
+    pub(super) async fn broker(&self, id: i32) -> Result<Broker> {
+        let found = self
+            .brokers()
             .await?
-            .brokers
-            .into_iter();
-        Ok(all
-            .filter(|it| it.is_fenced != Some(true))
-            .map(|it| shown(it.broker))
-            .collect())
+            .into_iter()
+            .find(|broker| broker.id == id);
+        found.ok_or_else(|| Refusal::new(404, format_args!("There is no broker {id}")))
+    }
+
+    fn broker_json(&self, Broker { id, address, rack }: &Broker) -> Value {
+        let fields = json!({
+            "broker_id": id,
+            "host": address.host,
+            "port": address.port,
+            "rack": rack,
+            "configs": self.related(&["brokers", &id.to_string(), "configs"]),
+        });
+        self.object("KafkaBroker", &["brokers", &id.to_string()], fields)
     }
 
     fn topic(&self, topic: &Topic) -> Value {
@@ -172,68 +199,80 @@ impl Cluster {
             fields,
         )
     }
+}
 
-    async fn configs(&self, topic: &str) -> Result<Vec<Value>> {
-        let shown = |entry: ConfigEntry| {
-            let synonyms = entry.synonyms.iter();
-            let synonyms = synonyms.map(
-                |it| json!({ "name": it.name, "value": it.value, "source": it.source.name() }),
-            );
-            let fields = json!({
-                "topic_name": topic,
-                "name": entry.name,
-                "value": entry.value,
-                "is_default": entry.source == ConfigSource::Default,
-                "is_read_only": entry.is_read_only,
-                "is_sensitive": entry.is_sensitive,
-                "source": entry.source.name(),
-                "synonyms": synonyms.collect::<Value>(),
-            });
-            self.object(
-                "KafkaTopicConfig",
-                &["topics", topic, "configs", &entry.name],
-                fields,
-            )
-        };
-        let entries = self
-            .viewer
-            .admin()
-            .describe_configs(&resource(topic), false)
-            .await?;
-        Ok(entries.into_iter().map(shown).collect())
-    }
-
-    async fn alter(&self, topic: &str, name: String, how: AlterOp) -> Result<StatusCode> {
-        let change = async |admin: client::Admin| {
-            Ok(admin
-                .alter_configs(&resource(topic), &[(name, how)], false)
-                .await)
-        };
-        carry_out(&self.viewer, change).await??;
-        Ok(StatusCode::NO_CONTENT)
-    }
+/// Reads a body. A route calls this after it has checked the user's rights.
+pub(super) async fn read_body<T: DeserializeOwned + Send + 'static>(
+    request: Request,
+) -> Result<(T, BodyReservation)> {
+    let Body(parsed, reservation) = Body::from_request(request, &()).await?;
+    Ok((parsed, reservation))
 }
 
 /// A topic to create. What is left out is the cluster's default.
 #[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub(super) struct TopicToCreate {
     topic_name: String,
     partitions_count: Option<i32>,
     replication_factor: Option<i16>,
+    /// The brokers of each partition, as in `{"0": [1, 2], "1": [2, 3]}`, instead of the two numbers.
+    replicas_assignments: Option<BTreeMap<u32, Vec<i32>>>,
+    /// At most 1,000.
     configs: Option<Vec<NamedValue>>,
     validate_only: Option<bool>,
 }
 
-/// A config of a topic.
+impl TopicToCreate {
+    fn into_new_topic(self) -> Result<NewTopic> {
+        let invalid = |field, reason: &str| {
+            Refusal::new(422, format_args!("Invalid field `{field}`: {reason}"))
+        };
+        let configs = self.configs.unwrap_or_default();
+        if configs.len() > CONFIG_COUNT_MAX {
+            return Err(invalid(
+                "configs",
+                &format!("it has more than {CONFIG_COUNT_MAX} items"),
+            ));
+        }
+        let assignment = self.replicas_assignments.unwrap_or_default();
+        if !(0..)
+            .zip(assignment.keys())
+            .all(|(expected, index)| expected == *index)
+        {
+            let reason = "partitions must be numbered from 0 without gaps";
+            return Err(invalid("replicas_assignments", reason));
+        }
+        if !assignment.is_empty()
+            && (self.partitions_count.is_some() || self.replication_factor.is_some())
+        {
+            let reason = "it cannot be combined with partitions_count or replication_factor";
+            return Err(invalid("replicas_assignments", reason));
+        }
+        Ok(NewTopic {
+            name: self.topic_name,
+            partition_count: self.partitions_count,
+            replication_factor: self.replication_factor,
+            assignment: assignment.into_values().collect(),
+            configs: configs
+                .into_iter()
+                .map(|config| (config.name, config.value))
+                .collect(),
+        })
+    }
+}
+
+/// A config of a new topic.
 #[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub(super) struct NamedValue {
-    /// Left out where the path has it.
-    name: Option<String>,
+    name: String,
     value: String,
 }
 
 /// How many partitions a topic is to have.
 #[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub(super) struct PartitionCount {
     partitions_count: i32,
 }
@@ -264,7 +303,11 @@ pub(super) async fn list_brokers(cluster: Cluster) -> Result<Json<Value>> {
     Ok(cluster.list(
         "KafkaBrokerList",
         &["brokers"],
-        cluster.brokers().await?.into_iter(),
+        cluster
+            .brokers()
+            .await?
+            .iter()
+            .map(|broker| cluster.broker_json(broker)),
     ))
 }
 
@@ -275,14 +318,7 @@ pub(super) async fn get_broker(
     cluster: Cluster,
     Path((_cluster, id)): Path<(String, i32)>,
 ) -> Result<Json<Value>> {
-    let found = cluster
-        .brokers()
-        .await?
-        .into_iter()
-        .find(|it| it["broker_id"] == id);
-    found
-        .map(Json)
-        .ok_or_else(|| Refusal::new(404, format_args!("There is no broker {id}")))
+    Ok(Json(cluster.broker_json(&cluster.broker(id).await?)))
 }
 
 /// Lists the topics with their sizes.
@@ -304,19 +340,12 @@ pub(super) async fn list_topics(cluster: Cluster) -> Result<Json<Value>> {
     request_body = TopicToCreate, responses((status = CREATED, body = Object)))]
 pub(super) async fn create_topic(
     cluster: Cluster,
-    Body(new, _held): Body<TopicToCreate>,
+    request: Request,
 ) -> Result<(StatusCode, Json<Value>)> {
-    let configs = new.configs.into_iter().flatten();
-    let topic = [NewTopic {
-        name: new.topic_name,
-        partition_count: new.partitions_count,
-        replication_factor: new.replication_factor,
-        assignment: Vec::new(),
-        configs: configs
-            .map(|it| (it.name.unwrap_or_default(), it.value))
-            .collect(),
-    }];
+    cluster.viewer.rights()?.authorize_topic_creation()?;
+    let (new, _reservation) = read_body::<TopicToCreate>(request).await?;
     let is_trial = new.validate_only == Some(true);
+    let topic = [new.into_new_topic()?];
     let change = async |admin: client::Admin| admin.create_topics(&topic, is_trial).await.map(only);
     let made = carry_out(&cluster.viewer, change).await??;
     let shown = cluster.topic_with(
@@ -353,8 +382,11 @@ pub(super) async fn get_topic(cluster: Cluster, Path(at): Path<AtTopic>) -> Resu
 pub(super) async fn grow_topic(
     cluster: Cluster,
     Path(at): Path<AtTopic>,
-    Body(wanted, _held): Body<PartitionCount>,
+    request: Request,
 ) -> Result<Json<Value>> {
+    let rights = cluster.viewer.rights()?;
+    rights.authorize(Operation::Alter, ResourceKind::Topic, &at.topic)?;
+    let (wanted, _reservation) = read_body::<PartitionCount>(request).await?;
     let mut shown = cluster.topic(
         &*cluster
             .viewer
@@ -416,54 +448,4 @@ pub(super) async fn get_partition(
         &topic,
         &find(cluster.viewer.admin(), &topic, index).await?,
     )))
-}
-
-/// Lists the configs of a topic.
-#[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/configs", params(AtTopic),
-    responses((status = OK, body = Object)))]
-pub(super) async fn list_configs(cluster: Cluster, Path(at): Path<AtTopic>) -> Result<Json<Value>> {
-    let configs = cluster.configs(&at.topic).await?.into_iter();
-    Ok(cluster.list(
-        "KafkaTopicConfigList",
-        &["topics", &at.topic, "configs"],
-        configs,
-    ))
-}
-
-/// Shows a config of a topic.
-#[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/configs/{name}",
-    params(AtTopic, ("name" = String, Path)), responses((status = OK, body = Object)))]
-pub(super) async fn get_config(
-    cluster: Cluster,
-    Path((_cluster, topic, name)): Path<(String, String, String)>,
-) -> Result<Json<Value>> {
-    let found = cluster
-        .configs(&topic)
-        .await?
-        .into_iter()
-        .find(|it| it["name"] == name);
-    found
-        .map(Json)
-        .ok_or_else(|| Refusal::new(404, "The topic has no such config"))
-}
-
-/// Sets a config of a topic.
-#[utoipa::path(put, path = "/v3/clusters/{cluster}/topics/{topic}/configs/{name}",
-    params(AtTopic, ("name" = String, Path)), request_body = NamedValue, responses((status = NO_CONTENT)))]
-pub(super) async fn set_config(
-    cluster: Cluster,
-    Path((_cluster, topic, name)): Path<(String, String, String)>,
-    Body(new, _held): Body<NamedValue>,
-) -> Result<StatusCode> {
-    cluster.alter(&topic, name, AlterOp::Set(new.value)).await
-}
-
-/// Gives a config of a topic its default again.
-#[utoipa::path(delete, path = "/v3/clusters/{cluster}/topics/{topic}/configs/{name}",
-    params(AtTopic, ("name" = String, Path)), responses((status = NO_CONTENT)))]
-pub(super) async fn reset_config(
-    cluster: Cluster,
-    Path((_cluster, topic, name)): Path<(String, String, String)>,
-) -> Result<StatusCode> {
-    cluster.alter(&topic, name, AlterOp::Delete).await
 }

@@ -27,7 +27,7 @@ fn missing(name: &str) -> ApiError {
     ApiError::not_found(format!("there is no group {name}"))
 }
 
-pub(super) async fn standing(survey: &Survey, name: &str) -> Result<(ListedGroup, Standing)> {
+pub(crate) async fn standing(survey: &Survey, name: &str) -> Result<(ListedGroup, Standing)> {
     let group = listed(survey, name).await?;
     let found = survey
         .standings(std::slice::from_ref(&group))

@@ -2,7 +2,7 @@
 
 mod change;
 mod detail;
-mod find;
+pub(super) mod find;
 mod list;
 
 use utoipa_axum::router::OpenApiRouter;
