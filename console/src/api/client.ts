@@ -1,3 +1,5 @@
+import { parseResponse } from './exact.ts';
+
 /** Why a request failed, as a broker says it (`{error: {…}}`), or `status` 0 if nothing answered. */
 export class ApiError extends Error {
   readonly status: number;
@@ -64,7 +66,7 @@ export async function request(url: string, init: RequestInit): Promise<Response>
 
 async function answer<T>(response: Response): Promise<T> {
   const text = await response.text();
-  return (text === '' ? undefined : JSON.parse(text)) as T;
+  return (text === '' ? undefined : parseResponse(text)) as T;
 }
 
 /** The error in a body, which may also come from a proxy that knows nothing of our format. */

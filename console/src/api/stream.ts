@@ -1,6 +1,7 @@
 import { createParser } from 'eventsource-parser';
 import { useEffect, useRef } from 'react';
 import { address, request } from './client.ts';
+import { parseResponse } from './exact.ts';
 
 export interface Message {
   event: string;
@@ -23,7 +24,7 @@ export async function readStream(path: string, { signal, onMessage, onOpen }: St
   const response = await request(address(path), { headers: { accept: 'text/event-stream' }, signal });
   onOpen?.();
   const parser = createParser({
-    onEvent: ({ event = 'message', data }) => onMessage({ event, data: JSON.parse(data) }),
+    onEvent: ({ event = 'message', data }) => onMessage({ event, data: parseResponse(data) }),
   });
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   while (reader) {

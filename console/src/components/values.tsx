@@ -6,6 +6,14 @@ import es from '../messages/es/shared.ts';
 
 export type Known = number | null | undefined;
 
+interface TimeProps {
+  at: Known;
+  /** Shown if no calendar has the time, since `at` may then be rounded. */
+  digits?: string;
+  isRelative?: boolean;
+  withMs?: boolean;
+}
+
 /** For what the cluster could not tell. */
 export function Unknown() {
   const t = useTexts({ en, es });
@@ -55,12 +63,12 @@ export function Seconds({ of }: { of: Known }) {
 }
 
 /** A moment in local time, with how long ago it was on hover; `isRelative`: the other way round. */
-export function Time({ at, isRelative, withMs }: { at: Known; isRelative?: boolean; withMs?: boolean }) {
+export function Time({ at, digits, isRelative, withMs }: TimeProps) {
   const { language } = useLanguage();
   const now = useNow();
   if (at === null || at === undefined || at < 0) return <Unknown />;
   const zone = format.iso(at);
-  if (zone === null) return <span className="numbers">{at}</span>;
+  if (zone === null) return <span className="numbers">{digits ?? at}</span>;
   const clock = format.clock(at, now, language, withMs);
   const ago = format.relative(at, now, language);
   return (

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { parseResponse } from '../api/exact.ts';
 import type { RecordField as Field, KafkaRecord } from '../api/types.ts';
 import { toCsv, toJsonLines } from './export.ts';
 
@@ -104,4 +105,14 @@ test('a record that is not whole is marked', () => {
     headers: [{ valueIsCut: true }],
     headersAreCut: true,
   });
+});
+
+test('offsets and timestamps of 64 bits are exported with every digit', () => {
+  const numbers = '"offset":9007199254740993,"timestamp":1700000000123456789';
+  const value = text(`{${numbers}}`);
+  const sent = JSON.stringify(record(null, value)).replace(/"offset":7,"timestamp":\d+/, numbers);
+  const parsed = parseResponse(sent) as KafkaRecord;
+  expect(parsed.value).toEqual(value);
+  expect(toJsonLines('t', [parsed])).toContain(`{"topic":"t","partition":1,${numbers},"key":null,`);
+  expect(toCsv('t', [parsed], 'en')).toContain('t,1,9007199254740993,1700000000123456789,');
 });

@@ -1,19 +1,21 @@
+import { digits } from '../api/exact.ts';
 import type { KafkaRecord, RecordField } from '../api/types.ts';
 import { iso } from '../lib/format.ts';
 import { bytesOfHex, hexOfBytes } from './hex.ts';
 
 /** One record a line, with the fields that `kcli consume -o jsonl` prints. */
 export function toJsonLines(topic: string, records: KafkaRecord[]): string {
-  return records.map(record => `${JSON.stringify(jsonRecord(topic, record))}\n`).join('');
+  const lines = records.map(record => {
+    const place = `"topic":${JSON.stringify(topic)},"partition":${record.partition}`;
+    const numbers = `"offset":${digits(record, 'offset')},"timestamp":${digits(record, 'timestamp')}`;
+    return `{${place},${numbers},${JSON.stringify(jsonContent(record)).slice(1)}\n`;
+  });
+  return lines.join('');
 }
 
-function jsonRecord(topic: string, record: KafkaRecord): Record<string, unknown> {
-  const { partition, offset, timestamp, headers } = record;
+function jsonContent(record: KafkaRecord): Record<string, unknown> {
+  const { headers } = record;
   return {
-    topic,
-    partition,
-    offset,
-    timestamp,
     ...jsonField('key', record.key),
     ...jsonField('value', record.value),
     headers: headers.map(header => ({ key: header.name, ...jsonField('value', header.value) })),
@@ -61,8 +63,8 @@ export function toCsv(topic: string, records: KafkaRecord[], locale?: string): s
   const lines = records.map(record => [
     topic,
     String(record.partition),
-    String(record.offset),
-    iso(record.timestamp) ?? String(record.timestamp),
+    digits(record, 'offset'),
+    iso(record.timestamp) ?? digits(record, 'timestamp'),
     record.key?.text ?? '',
     record.value?.text ?? '',
     record.headers.map(({ name, value }) => `${name}=${value?.text ?? ''}`).join('\n'),

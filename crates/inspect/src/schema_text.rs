@@ -1,14 +1,18 @@
 //! Schemas as people read them: on many lines, and beside an earlier version.
 
+use std::iter::repeat_n;
 use std::time::Duration;
 
 use serde::Serialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
 use utoipa::ToSchema;
 
 /// After this the differences that are left are shown as whole blocks.
 const COMPARE_WITHIN: Duration = Duration::from_millis(500);
+/// Indentation grows with the square of the depth.
+const DEPTH_MAX: usize = 128;
 
 /// A line of one of two versions.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -48,10 +52,47 @@ pub fn of_version(version: &Value) -> String {
 /// A schema with a line end at its end, and on many lines if it is JSON.
 #[must_use]
 pub fn readable(schema: &str) -> String {
-    match serde_json::from_str::<Value>(schema) {
-        Ok(json) => format!("{json:#}\n"),
-        Err(_) => format!("{}\n", schema.trim_end()),
+    let json = serde_json::from_str::<IgnoredAny>(schema).ok();
+    let indented = json.and_then(|_valid| indented(schema));
+    format!("{}\n", indented.as_deref().unwrap_or(schema.trim_end()))
+}
+
+/// Indents valid JSON without parsing its numbers, which could lose digits. `None` if it is nested too deeply.
+fn indented(json: &str) -> Option<String> {
+    let mut text = String::with_capacity(json.len());
+    let (mut depth, mut previous) = (0, ' ');
+    let mut characters = json.chars();
+    while let Some(character) = characters.find(|character| !character.is_ascii_whitespace()) {
+        let (has_opened, closes) = (
+            matches!(previous, '{' | '['),
+            matches!(character, '}' | ']'),
+        );
+        depth = depth + usize::from(has_opened) - usize::from(closes);
+        if depth > DEPTH_MAX {
+            return None;
+        }
+        // An empty object or array stays on one line.
+        if has_opened != closes || previous == ',' {
+            text.push('\n');
+            text.extend(repeat_n("  ", depth));
+        }
+        text.push(character);
+        match character {
+            ':' => text.push(' '),
+            '"' => loop {
+                let inner = characters.next()?;
+                text.push(inner);
+                match inner {
+                    '\\' => text.push(characters.next()?),
+                    '"' => break,
+                    _ => {}
+                }
+            },
+            _ => {}
+        }
+        previous = character;
     }
+    Some(text)
 }
 
 /// All lines of two texts.
@@ -76,6 +117,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn indented_json_keeps_every_digit() {
+        let json = json!({ "a": [1, {}, [], { "b": " {\\\", :" }], "c": null });
+        assert_eq!(readable(&json.to_string()), format!("{json:#}\n"));
+        assert_eq!(
+            readable("[19.90, 123456789012345678901234567890]"),
+            "[\n  19.90,\n  123456789012345678901234567890\n]\n"
+        );
+    }
 
     #[test]
     fn schemas_on_one_line_differ_by_their_parts_and_by_their_references() {

@@ -41,7 +41,7 @@ export default {
   size: 'Size',
   header: 'Header',
   headers: 'Headers',
-  record: (partition: number, offset: number) => `Partition ${partition}, offset ${offset}`,
+  record: (partition: string, offset: string) => `Partition ${partition}, offset ${offset}`,
   stamped: { create: 'The producer’s time:', append: 'The broker’s time:' },
   copyLink: 'Copy link',
   download: 'Download',
@@ -53,7 +53,7 @@ export default {
   tombstone: 'null (deletes the key)',
   byKey: 'By the key',
   repeat: 'How many times',
-  produced: (count: number, partition: number, offset: number) =>
+  produced: (count: number, partition: number, offset: string) =>
     `${count === 1 ? 'Written to' : `${count} written, the last to`} partition ${partition}, offset ${offset}`,
   notHex: 'Hex needs pairs of the digits 0 to 9 and a to f.',
   notJson: (line: number, column: number, expected: string) =>

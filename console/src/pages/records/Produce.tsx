@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { send } from '../../api/client.ts';
+import { digits } from '../../api/exact.ts';
 import type { Produced, Produce as ProduceRequest, TopicDetail } from '../../api/types.ts';
 import { Input, Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
@@ -47,7 +48,7 @@ export function Produce({ topic, onDone, onClose }: Props) {
       partition: partition === '' ? null : Number(partition),
       repeat: Number(repeat),
     } satisfies ProduceRequest);
-    toast(t.produced(done.count, done.partition, done.offset));
+    toast(t.produced(done.count, done.partition, digits(done, 'offset')));
     onDone();
   };
   return (

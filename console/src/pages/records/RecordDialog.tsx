@@ -1,5 +1,6 @@
 import { useMemo, useState } from 'react';
 import { address, get, request } from '../../api/client.ts';
+import { digits } from '../../api/exact.ts';
 import { useOnce } from '../../api/query.ts';
 import type { KafkaRecord, RecordField } from '../../api/types.ts';
 import { Copy } from '../../components/Copy.tsx';
@@ -27,17 +28,18 @@ export function RecordDialog({
   onClose: () => void;
 }) {
   const t = useTexts({ en, es });
-  const [partition = 0, offset = 0] = place.split('-').map(Number);
+  const [, partition = 'NaN', offset = 'NaN'] = /^(\d+)-(\d+)$/.exec(place) ?? [];
   const path = topicHref(topic, `records/${partition}/${offset}`);
   const record = useOnce(path, signal => get<KafkaRecord>(path, {}, signal));
   return (
     <Dialog title={t.record(partition, offset)} onClose={onClose} isWide>
       <Answer of={record}>
-        {({ timestamp, timestampType, key, value, headers }) => (
+        {({ timestampType, key, value, headers, ...rest }) => (
           <>
             <p className="page-head small soft">
               <span>
-                {t.stamped[timestampType]} <Time at={timestamp} withMs />
+                {t.stamped[timestampType]}{' '}
+                <Time at={rest.timestamp} digits={digits(rest, 'timestamp')} withMs />
               </span>
               <span className="actions">
                 <Copy text={`${location.origin}${location.pathname}?record=${place}`} label={t.copyLink} />

@@ -2,6 +2,7 @@ import './records.css';
 import { useEffect, useMemo, useState } from 'react';
 import { Link } from 'wouter';
 import { navigate, useSearch } from 'wouter/use-browser-location';
+import { digits } from '../../api/exact.ts';
 import type { KafkaRecord, TopicDetail } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
 import { Badge } from '../../components/Badge.tsx';
@@ -56,7 +57,7 @@ export function Records({ topic }: { topic: TopicDetail }) {
     else navigate(`${location.pathname}${wanted && `?${wanted}`}`);
   };
   const href = (it: KafkaRecord) =>
-    `${location.pathname}?${address && `${address}&`}record=${it.partition}-${it.offset}`;
+    `${location.pathname}?${address && `${address}&`}record=${it.partition}-${digits(it, 'offset')}`;
   const save = (text: string, ending: string) => {
     const link = document.createElement('a');
     link.href = URL.createObjectURL(new Blob([text]));
@@ -105,7 +106,7 @@ export function Records({ topic }: { topic: TopicDetail }) {
           <Table
             label={t.records}
             rows={records}
-            rowKey={it => `${it.partition}-${it.offset}`}
+            rowKey={it => `${it.partition}-${digits(it, 'offset')}`}
             rowHref={href}
             empty={
               isLive && isRunning ? (
@@ -126,7 +127,7 @@ export function Records({ topic }: { topic: TopicDetail }) {
                 width: '8.5rem',
                 cell: it => (
                   <Link href={href(it)} className="short numbers">
-                    {it.partition} · {it.offset}
+                    {it.partition} · {digits(it, 'offset')}
                   </Link>
                 ),
               },
@@ -135,7 +136,7 @@ export function Records({ topic }: { topic: TopicDetail }) {
                 header: t.time,
                 isExtra: true,
                 width: records.every(it => isToday(it.timestamp, Date.now())) ? '8rem' : '13.5rem',
-                cell: it => <Time at={it.timestamp} withMs />,
+                cell: it => <Time at={it.timestamp} digits={digits(it, 'timestamp')} withMs />,
               },
               {
                 id: 'key',
