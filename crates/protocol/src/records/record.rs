@@ -57,7 +57,11 @@ pub struct RecordIter {
     record_count: i32,
     index: i32,
     is_done: bool,
+    /// `None` keeps all headers.
+    kept_headers: KeptHeaders,
 }
+
+type KeptHeaders = Option<&'static [&'static [u8]]>;
 
 impl RecordIter {
     /// `payload` is what follows the header.
@@ -72,7 +76,22 @@ impl RecordIter {
             record_count: header.record_count,
             index: 0,
             is_done: false,
+            kept_headers: None,
         })
+    }
+
+    /// Keeps only the last header with each of these names. An empty header has 2 bytes in a batch and 64 in a
+    /// [`Record`], so a broker must not collect all headers of a client's record.
+    #[must_use]
+    pub fn keeping_headers(mut self, names: &'static [&'static [u8]]) -> Self {
+        self.kept_headers = Some(names);
+        self
+    }
+
+    /// The size of the records that have not been read yet, decompressed.
+    #[must_use]
+    pub fn remaining_bytes(&self) -> usize {
+        self.rest.len()
     }
 
     fn read_record(&mut self) -> Result<Record, Fault> {
@@ -81,7 +100,7 @@ impl RecordIter {
         if size > self.rest.len() {
             return Err(Fault::Record("ends early"));
         }
-        read_body(&mut self.rest.split_to(size))
+        read_body(&mut self.rest.split_to(size), self.kept_headers)
     }
 }
 
@@ -107,14 +126,14 @@ impl Iterator for RecordIter {
     }
 }
 
-fn read_body(body: &mut Bytes) -> Result<Record, Fault> {
+fn read_body(body: &mut Bytes, kept_headers: KeptHeaders) -> Result<Record, Fault> {
     let mut slice = &body[..];
     let outline = Outline::read(&mut slice)?;
     body.advance(body.len() - slice.len());
     let key = take_nullable(body, outline.key_len)?;
     let value_len = read_len(body)?;
     let value = take_nullable(body, value_len)?;
-    let headers = read_headers(body)?;
+    let headers = read_headers(body, kept_headers)?;
     if !body.is_empty() {
         return Err(Fault::Record("bytes remain after the headers"));
     }
@@ -127,19 +146,25 @@ fn read_body(body: &mut Bytes) -> Result<Record, Fault> {
     })
 }
 
-fn read_headers(body: &mut Bytes) -> Result<Vec<RecordHeader>, Fault> {
+fn read_headers(body: &mut Bytes, kept: KeptHeaders) -> Result<Vec<RecordHeader>, Fault> {
     let count = read_len(body)?;
     let count = usize::try_from(count).map_err(|_negative| Fault::Record("negative count"))?;
     // A header takes at least two bytes, so a larger count is wrong, and no memory is allocated for it.
     if count > body.len() / 2 {
         return Err(Fault::Record("more headers than bytes"));
     }
-    let mut headers = Vec::with_capacity(count);
+    let mut headers: Vec<RecordHeader> = Vec::with_capacity(kept.map_or(count, |_| 0));
     for _ in 0..count {
         let key_len = read_len(body)?;
         let key = take_nullable(body, key_len)?.ok_or(Fault::Record("header without name"))?;
         let value_len = read_len(body)?;
         let value = take_nullable(body, value_len)?;
+        if let Some(names) = kept {
+            if !names.contains(&&key[..]) {
+                continue;
+            }
+            headers.retain(|earlier| earlier.key.as_bytes() != &key[..]);
+        }
         headers.push(RecordHeader {
             key: lossy(key),
             value,
