@@ -1,10 +1,12 @@
 //! The routes of consumer instances.
 
+use std::collections::BTreeMap;
 use std::future::ready;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::{FromRequestParts, Path, Query};
+use axum::extract::{FromRequest as _, FromRequestParts, Path, Query, Request};
 use axum::http::header::ACCEPT;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
@@ -12,22 +14,23 @@ use axum::response::Response;
 use client::admin::NewOffset;
 use client::group::Selection;
 use client::{Admin, ConsumerConfig, GroupConfig, IsolationLevel, OffsetSpec, Reset};
-use registry::Reply;
+use patterns::{CompiledPattern, NamePredicate, PatternBudget, PatternSyntax};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use types::TopicPartition;
 use utoipa::{IntoParams, ToSchema};
 
-use super::body::{Body, V2, address};
+use super::body::{Body, V2, address, compute, json_response, parse_timestamp};
 use super::embedded::{ConsumedRecord, Embedding, Schemas};
-use super::instance::{Instance, consumer_config};
+use super::instance::{Instance, consumer_config, invalid_pattern};
 use super::instances::{Instances, Named};
 use crate::Viewer;
-use crate::service::{Refusal, Result, respond};
+use crate::service::{Refusal, Result};
 use crate::visit::for_records;
 
 const DONE: StatusCode = StatusCode::NO_CONTENT;
 const NAME_BYTES_MAX: usize = 255;
+/// Confluent's range for `fetch.min.bytes`, in which -1 turns the minimum off.
+const FETCH_MIN_BYTES: RangeInclusive<i32> = -1..=10_000_000;
 
 /// The path of an instance.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -36,6 +39,7 @@ pub(super) struct At {
     instance: String,
 }
 
+/// Rejects a request for an unknown instance before its body is read.
 impl<S: Send + Sync> FromRequestParts<S> for Named {
     type Rejection = Refusal;
 
@@ -45,28 +49,30 @@ impl<S: Send + Sync> FromRequestParts<S> for Named {
                 .await;
         let (viewer, instances, Path(at)) =
             all.map_err(|_malformed| Refusal::new(400, "The path has to be UTF-8"))?;
-        Ok(instances.0.named(&viewer, at.group, at.instance))
+        instances.0.named(&viewer, at.group, at.instance).existing()
     }
 }
 
-/// The settings of a new instance. Numbers and truth values may be strings.
+/// The settings of a new instance. Numbers and Booleans may be strings.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(default)]
 pub(super) struct NewConsumer {
     /// A random one, unless it is given.
-    #[serde(alias = "id")]
     name: Option<String>,
+    /// The former name of `name`. It takes precedence, as in Confluent's proxy.
+    id: Option<String>,
     /// `binary` unless it is given.
     format: Option<String>,
     /// `earliest`, `latest` (default) or `none`.
     #[serde(rename = "auto.offset.reset")]
     reset: Option<String>,
     #[serde(rename = "auto.commit.enable", alias = "enable.auto.commit")]
-    is_auto_commit: Value,
-    #[serde(rename = "fetch.min.bytes")]
-    fetch_min_bytes: Value,
-    #[serde(rename = "consumer.request.timeout.ms")]
-    timeout_ms: Value,
+    is_auto_commit: Option<String>,
+    /// -1 to 10,000,000.
+    #[serde(rename = "fetch.min.bytes", alias = "responseMinBytes")]
+    fetch_min_bytes: Option<String>,
+    #[serde(rename = "consumer.request.timeout.ms", alias = "requestWaitMs")]
+    timeout_ms: Option<String>,
     /// `read_uncommitted` (default) or `read_committed`.
     #[serde(rename = "isolation.level")]
     isolation_level: Option<String>,
@@ -100,20 +106,42 @@ struct OnePartition {
     partition: i32,
 }
 
+/// Where to read from, by offset or by time.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct SeekRequest {
+    /// Redpanda's clients call them `partitions`.
+    #[serde(alias = "partitions")]
+    offsets: Option<Vec<OneOffset>>,
+    timestamps: Option<Vec<PartitionTimestamp>>,
+}
+
+/// A time in a partition.
+#[derive(Debug, Deserialize, ToSchema)]
+struct PartitionTimestamp {
+    topic: String,
+    partition: i32,
+    /// As in `2026-01-31T12:00:00Z`, or seconds since 1970.
+    timestamp: String,
+    #[expect(
+        dead_code,
+        reason = "Confluent's proxy accepts it, and Kafka's `seek` does not use it"
+    )]
+    metadata: Option<String>,
+}
+
 /// Offsets in partitions.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(default)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub(super) struct Offsets {
     /// Redpanda's clients call them `partitions`.
     #[serde(alias = "partitions")]
-    offsets: Vec<OneOffset>,
+    offsets: Option<Vec<OneOffset>>,
 }
 
 /// An offset in a partition.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 struct OneOffset {
-    #[serde(flatten)]
-    of: OnePartition,
+    topic: String,
+    partition: i32,
     offset: i64,
     metadata: Option<String>,
 }
@@ -140,6 +168,12 @@ impl OnePartition {
     }
 }
 
+impl OneOffset {
+    fn key(&self) -> TopicPartition {
+        TopicPartition::new(&*self.topic, self.partition)
+    }
+}
+
 impl Partitions {
     fn keys(&self) -> Vec<TopicPartition> {
         self.partitions.iter().map(OnePartition::key).collect()
@@ -162,17 +196,22 @@ impl NewConsumer {
                 return Err("isolation.level is read_uncommitted or read_committed".to_owned());
             }
         };
+        let fetch_min_bytes =
+            setting("fetch.min.bytes", self.fetch_min_bytes.as_deref())?.unwrap_or(1);
+        if !FETCH_MIN_BYTES.contains(&fetch_min_bytes) {
+            let (min, max) = FETCH_MIN_BYTES.into_inner();
+            return Err(format!("fetch.min.bytes must be between {min} and {max}"));
+        }
         let config = ConsumerConfig {
             reset,
             isolation_level,
-            fetch_min_bytes: setting("fetch.min.bytes", &self.fetch_min_bytes)?
-                .unwrap_or(1)
-                .max(1),
+            fetch_min_bytes: fetch_min_bytes.max(1),
             ..consumer_config()
         };
         let group = GroupConfig {
             group_id: group.to_owned(),
-            is_auto_commit: setting("auto.commit.enable", &self.is_auto_commit)?.unwrap_or(true),
+            is_auto_commit: setting("auto.commit.enable", self.is_auto_commit.as_deref())?
+                .unwrap_or(true),
             ..GroupConfig::default()
         };
         let embedding = self
@@ -180,19 +219,18 @@ impl NewConsumer {
             .as_deref()
             .map_or(Ok(Embedding::Binary), Embedding::named)?;
         let mut instance = Instance::new(admin, group, config, embedding);
-        instance.timeout_ms = setting("consumer.request.timeout.ms", &self.timeout_ms)?;
+        instance.timeout_ms = setting("consumer.request.timeout.ms", self.timeout_ms.as_deref())?;
         Ok(instance)
     }
 }
 
-fn setting<T: std::str::FromStr>(name: &str, value: &Value) -> Result<Option<T>, String> {
-    let text = value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_ascii_lowercase);
-    let parsed = (!value.is_null()).then(|| text.trim().parse());
-    parsed
-        .transpose()
-        .map_err(|_other| format!("{name} cannot be {text:.40}"))
+/// Settings are bound as strings and parsed here, so that an invalid one has the error code 42204.
+fn setting<T: std::str::FromStr>(name: &str, text: Option<&str>) -> Result<Option<T>, String> {
+    let parse = |text: &str| {
+        let parsed = text.trim().to_ascii_lowercase().parse();
+        parsed.map_err(|_other| format!("{name} cannot be {text:.40}"))
+    };
+    text.map(parse).transpose()
 }
 
 /// Creates a consumer instance in a group. It lives on this broker, until 5 minutes after its last request.
@@ -203,7 +241,7 @@ pub(super) async fn create_consumer(
     Extension(instances): Extension<Instances>,
     Path(group): Path<String>,
     headers: HeaderMap,
-    Body(new, _held): Body<Option<NewConsumer>>,
+    request: Request,
 ) -> Result<V2<CreatedConsumer>> {
     if !viewer.may_read_group(&group)? {
         return Err(Refusal::new(
@@ -211,7 +249,9 @@ pub(super) async fn create_consumer(
             "This needs the permission Read on the group",
         ));
     }
-    let (new, seat) = (new.unwrap_or_default(), instances.seat()?);
+    let permit = instances.permit(viewer.user())?;
+    let Body(new, _held) = Body::<Option<NewConsumer>>::from_request(request, &()).await?;
+    let new = new.unwrap_or_default();
     let invalid = |reason| {
         Refusal::new(
             42204,
@@ -219,8 +259,9 @@ pub(super) async fn create_consumer(
         )
     };
     let name = new
-        .name
+        .id
         .clone()
+        .or_else(|| new.name.clone())
         .unwrap_or_else(|| format!("rest-consumer-{:032x}", rand::random::<u128>()));
     if !(1..=NAME_BYTES_MAX).contains(&name.len()) {
         return Err(invalid(format!("a name has 1 to {NAME_BYTES_MAX} bytes")));
@@ -234,7 +275,7 @@ pub(super) async fn create_consumer(
     );
     instances
         .named(&viewer, group, name.clone())
-        .start(instance, seat)?;
+        .start(instance, permit)?;
     Ok(V2(CreatedConsumer {
         instance_id: name,
         base_uri,
@@ -266,14 +307,9 @@ pub(super) async fn subscribe(
     Body(wanted, _held): Body<Subscription>,
 ) -> Result<StatusCode> {
     let topics = wanted.topics.unwrap_or_default();
-    let selection = match (wanted.topic_pattern, topics.is_empty()) {
-        (None, false) => Selection::topics(topics.iter().map(String::as_str)),
-        (Some(text), true) => {
-            let pattern =
-                regex::Regex::new(&format!("^(?:{text})$")).map_err(|it| Refusal::new(422, it))?;
-            let matches = Arc::new(move |name: &str| pattern.is_match(name));
-            Selection::Pattern { text, matches }
-        }
+    let (selection, predicate) = match (wanted.topic_pattern, topics.is_empty()) {
+        (None, false) => (Selection::topics(topics.iter().map(String::as_str)), None),
+        (Some(text), true) => compute(true, move || select_by_pattern(text)).await?,
         _ => {
             return Err(Refusal::new(
                 40903,
@@ -282,9 +318,21 @@ pub(super) async fn subscribe(
         }
     };
     named
-        .with(|it| Box::pin(it.subscribe(selection, topics)))
+        .with(|instance| Box::pin(instance.subscribe(selection, topics, predicate)))
         .await
         .map(|()| DONE)
+}
+
+fn select_by_pattern(text: String) -> Result<(Selection, Option<Arc<NamePredicate>>)> {
+    let compiled = CompiledPattern::compile(
+        &text,
+        PatternSyntax::Java,
+        &mut PatternBudget::for_request(),
+    );
+    let predicate = Arc::new(NamePredicate::new(&compiled.map_err(invalid_pattern)?));
+    let shared = Arc::clone(&predicate);
+    let matches = Arc::new(move |name: &str| shared.matches(name));
+    Ok((Selection::Pattern { text, matches }, Some(predicate)))
 }
 
 /// Has an instance give up all its partitions.
@@ -318,19 +366,30 @@ pub(super) async fn assign(
         .map(|()| DONE)
 }
 
-/// Sets the offsets from which an instance reads on.
+/// Sets the offsets or times from which an instance reads on.
 #[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions", params(At),
-    request_body = Offsets, responses((status = NO_CONTENT)))]
-pub(super) async fn seek(named: Named, Body(wanted, _held): Body<Offsets>) -> Result<StatusCode> {
-    let offsets = wanted
-        .offsets
-        .iter()
-        .map(|it| (it.of.key(), it.offset))
-        .collect();
-    named
-        .with(|it| Box::pin(ready(it.seek(offsets))))
-        .await
-        .map(|()| DONE)
+    request_body = SeekRequest, responses((status = NO_CONTENT)))]
+pub(super) async fn seek(
+    named: Named,
+    Body(wanted, _held): Body<SeekRequest>,
+) -> Result<StatusCode> {
+    let mut times = Vec::new();
+    for time in wanted.timestamps.into_iter().flatten() {
+        let timestamp =
+            parse_timestamp(&time.timestamp).map_err(|reason| Refusal::new(422, reason))?;
+        // Negative timestamps have other meanings in ListOffsets.
+        let spec = OffsetSpec::Timestamp(timestamp.as_millisecond().max(0));
+        times.push((TopicPartition::new(time.topic, time.partition), spec));
+    }
+    let given = wanted.offsets.into_iter().flatten();
+    let mut offsets: BTreeMap<_, _> = given.map(|one| (one.key(), one.offset)).collect();
+    let sought = named.with(move |instance| {
+        Box::pin(async move {
+            offsets.extend(instance.look_up_times(&times).await?);
+            instance.seek(offsets)
+        })
+    });
+    sought.await.map(|()| DONE)
 }
 
 /// Has an instance read on from the `beginning` or the `end` of partitions.
@@ -367,12 +426,13 @@ pub(super) async fn committed(
         Box::pin(async move { it.committed(&keys).await })
     });
     let offsets = found.await?.into_iter().map(|(key, it)| OneOffset {
-        of: OnePartition::of(&key),
+        topic: key.topic.to_string(),
+        partition: key.partition,
         offset: it.offset,
         metadata: Some(it.metadata),
     });
     Ok(V2(Offsets {
-        offsets: offsets.collect(),
+        offsets: Some(offsets.collect()),
     }))
 }
 
@@ -383,18 +443,17 @@ pub(super) async fn commit(
     named: Named,
     Body(wanted, _held): Body<Option<Offsets>>,
 ) -> Result<V2<[(); 0]>> {
-    let next = |it: OneOffset| {
-        let metadata = it.metadata.unwrap_or_default();
-        (
-            it.of.key(),
-            NewOffset {
-                metadata,
-                ..it.offset.saturating_add(1).into()
-            },
-        )
+    let next = |one: OneOffset| {
+        let key = one.key();
+        let offset = NewOffset {
+            metadata: one.metadata.unwrap_or_default(),
+            ..one.offset.saturating_add(1).into()
+        };
+        (key, offset)
     };
-    let offsets = wanted.filter(|it| !it.offsets.is_empty());
-    let offsets = offsets.map(|it| it.offsets.into_iter().map(next).collect());
+    let offsets = wanted.and_then(|wanted| wanted.offsets);
+    let offsets = offsets.filter(|offsets| !offsets.is_empty());
+    let offsets = offsets.map(|offsets| offsets.into_iter().map(next).collect());
     named
         .with(|it| Box::pin(it.commit(offsets)))
         .await
@@ -422,7 +481,7 @@ pub(super) async fn fetch(
             let records = it
                 .fetch(&mut schemas, limits.timeout, limits.max_bytes)
                 .await?;
-            Ok(respond(Reply::json(records), it.embedding.media_type()))
+            Ok(json_response(&records, it.embedding.media_type()))
         })
     });
     fetched.await

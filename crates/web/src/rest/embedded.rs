@@ -1,6 +1,7 @@
 //! Keys and values inside JSON: as Base64, as text, as JSON, or by a schema of the registry.
 
 use std::collections::HashMap;
+use std::fmt;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -15,14 +16,17 @@ use bytes::Bytes;
 use client::consumer::ConsumerRecord;
 use parking_lot::Mutex;
 use registry::{Bundle, Call};
-use schemas::wire::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
+use schemas::wire::{self, KEY_HEADER, Payload, SchemaId, VALUE_HEADER};
 use schemas::{Budget, Format, Schema};
 use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
+use super::body::{INLINE_BYTES_MAX, compute};
+use super::json::{read, write_compact};
+use crate::Viewer;
 use crate::service::{Refusal, Result};
-use crate::{ApiError, Viewer};
 
 /// Of all parsed schemas. Beyond it all are forgotten.
 const PARSED_BYTES_MAX: usize = 64 << 20;
@@ -110,28 +114,43 @@ impl Encoder {
         }
     }
 
+    /// Whether encoding this much JSON may take long. With a schema, even a short record may.
+    pub(super) fn is_costly(&self, size_bytes: usize) -> bool {
+        self.schema_id().is_some() || size_bytes > INLINE_BYTES_MAX
+    }
+
     /// Null stays null.
     pub(super) fn encode(
         &self,
-        value: &Value,
+        value: Option<&RawValue>,
         budget: &mut Budget,
     ) -> Result<Option<Bytes>, String> {
-        let text = || value.as_str().ok_or("a string is expected");
-        let bytes = match self {
-            _ if value.is_null() => return Ok(None),
-            Self::Binary => STANDARD
-                .decode(text()?)
-                .map_err(|error| format!("it is no Base64: {error}"))?,
-            Self::Text => text()?.into(),
-            Self::Json => value.to_string().into_bytes(),
+        let Some(value) = value else {
+            return Ok(None);
+        };
+        let not_text = "a string of valid Unicode is expected";
+        let mut bytes = Vec::new();
+        match self {
+            Self::Binary => {
+                let text: String = serde_json::from_str(value.get()).map_err(|_other| not_text)?;
+                let decoded = STANDARD.decode_vec(text, &mut bytes);
+                decoded.map_err(|error| format!("it is not Base64: {error}"))?;
+            }
+            Self::Text => bytes = read::<String>(value).map_err(|_other| not_text)?.into(),
+            Self::Json => write_compact(value, &mut bytes),
             Self::Schema(id, schema) => {
-                let mut bytes = SchemaId::prefix(*id);
+                bytes = SchemaId::prefix(*id);
+                let prefix_bytes = bytes.len();
                 let encoded = schema.encode(value, &mut bytes, budget);
                 encoded.map_err(|error| format!("it does not match schema {id}: {error}"))?;
-                bytes
+                if schema.format() == Format::Json {
+                    bytes.truncate(prefix_bytes);
+                    write_compact(value, &mut bytes);
+                }
             }
-        };
-        Ok(Some(bytes.into()))
+        }
+        // Without spare capacity, `Bytes` needs no second allocation.
+        Ok(Some(bytes.into_boxed_slice().into()))
     }
 }
 
@@ -146,7 +165,7 @@ type Entry = (Bundle, Arc<Schema>);
 pub(super) struct Schemas {
     pub(super) viewer: Viewer,
     parsed: Parsed,
-    /// Those of the last records with their subjects, so that the registry is not asked for each.
+    /// Those of the records of one response with their subjects, so that the registry is not asked for each.
     recent: Vec<(SchemaId, String, Arc<Schema>)>,
 }
 
@@ -154,8 +173,10 @@ pub(super) struct Schemas {
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ConsumedRecord {
     topic: String,
-    key: Value,
-    value: Value,
+    #[schema(value_type = Value)]
+    key: Box<RawValue>,
+    #[schema(value_type = Value)]
+    value: Box<RawValue>,
     partition: i32,
     offset: i64,
 }
@@ -176,6 +197,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Schemas {
 }
 
 impl Schemas {
+    /// A response ends when its records have this many schemas, because it keeps them all in memory.
     const RECENT_MAX: usize = 16;
 
     /// Registers a schema unless the subject has it, and returns its version as the registry shows it.
@@ -202,25 +224,46 @@ impl Schemas {
         .await
     }
 
-    /// For the schema with this id. The subject tells its context.
-    pub(super) async fn encoder(&mut self, id: Option<i64>, subject: &str) -> Result<Encoder> {
-        let id = id.and_then(|it| i32::try_from(it).ok()).unwrap_or(-1);
-        Ok(Encoder::Schema(
-            id,
-            self.get(SchemaId::Number(id), subject).await?,
-        ))
+    /// Returns the encoder for a schema id, which must be registered under the subject. Any other schema would bypass
+    /// the subject's compatibility level.
+    pub(super) async fn encoder(&self, id: Option<i64>, subject: &str) -> Result<Encoder> {
+        let id = id.and_then(|id| i32::try_from(id).ok()).unwrap_or(-1);
+        let bundle = self.bundle(SchemaId::Number(id), subject).await?;
+        // A bundle lists aliases and associations, but only the subjects of the default context.
+        if !bundle.subjects.contains(subject)
+            && self.version_of(id.into(), subject).await?.is_none()
+        {
+            return Err(Refusal::new(
+                42205,
+                format_args!("Schema {id} is not registered under the subject {subject}"),
+            ));
+        }
+        let schema = self.parse(SchemaId::Number(id), bundle).await?;
+        Ok(Encoder::Schema(id, schema))
     }
 
-    async fn get(&mut self, id: SchemaId, subject: &str) -> Result<Arc<Schema>> {
+    /// The version of the subject that has this schema id, in the context that the registry finds for the two.
+    pub(super) async fn version_of(&self, id: i64, subject: &str) -> Result<Option<i64>> {
+        let call = Call::new("GET", &["schemas", "ids", &id.to_string(), "versions"]);
+        let versions = self.ask(call.with("subject", subject)).await?;
+        let mut versions = versions.as_array().into_iter().flatten();
+        let found = versions.rfind(|version| {
+            version["subject"].as_str().map(without_context) == Some(without_context(subject))
+        });
+        Ok(found.and_then(|version| version["version"].as_i64()))
+    }
+
+    async fn bundle(&self, id: SchemaId, subject: &str) -> Result<Bundle> {
         let call = Call::new("GET", &["v1", "bundles", &id.to_string()]).with("subject", subject);
-        let bundle: Bundle =
-            serde_json::from_value(self.ask(call).await?).map_err(|it| Refusal::new(500, it))?;
+        serde_json::from_value(self.ask(call).await?).map_err(|error| Refusal::new(500, error))
+    }
+
+    async fn parse(&self, id: SchemaId, bundle: Bundle) -> Result<Arc<Schema>> {
         let known = self.parsed.0.lock().get(&id).cloned();
         if let Some(known) = known.filter(|it| it.0.has_schema_of(&bundle)) {
             return Ok(Arc::clone(&known.1));
         }
-        let parsing = tokio::task::spawn_blocking(move || (bundle.parse(), bundle));
-        let (schema, bundle) = parsing.await.map_err(ApiError::from)?;
+        let (schema, bundle) = compute(true, move || Ok((bundle.parse(), bundle))).await?;
         let schema = Arc::new(
             schema.map_err(|error| Refusal::new(42205, format_args!("Invalid schema: {error}")))?,
         );
@@ -263,72 +306,144 @@ impl Schemas {
         embedding: Embedding,
         bytes_max: Option<i64>,
     ) -> Result<Vec<ConsumedRecord>> {
-        let (mut shown, mut size_bytes) = (Vec::new(), 0);
         let bytes_max = bytes_max
-            .and_then(|it| usize::try_from(it).ok())
-            .unwrap_or(usize::MAX);
-        // One for the whole answer: a record of few bytes may become much JSON.
-        let mut budget = Budget::new(8 * ANSWER_BYTES_MAX);
+            .and_then(|bytes| usize::try_from(bytes).ok())
+            .map_or(ANSWER_BYTES_MAX, |bytes| bytes.min(ANSWER_BYTES_MAX));
+        let (mut selected, mut size_bytes) = (Vec::new(), 0);
         for record in records {
-            size_bytes += 64
-                + [&record.key, &record.value]
-                    .into_iter()
-                    .flatten()
-                    .map(Bytes::len)
-                    .sum::<usize>();
-            if size_bytes > bytes_max.min(ANSWER_BYTES_MAX) && !shown.is_empty() {
+            let sides = [&record.key, &record.value].into_iter().flatten();
+            size_bytes += 64 + sides.map(Bytes::len).sum::<usize>();
+            let is_full = size_bytes > bytes_max || self.recent.len() >= Self::RECENT_MAX;
+            if is_full && !selected.is_empty() {
                 break;
             }
-            let key = self.decode(record, "key", embedding, &mut budget).await;
-            let value = self.decode(record, "value", embedding, &mut budget).await;
+            let key = self.schema_of(record, RecordSide::Key, embedding).await;
+            let value = self.schema_of(record, RecordSide::Value, embedding).await;
             match (key, value) {
-                (Ok(key), Ok(value)) => shown.push(ConsumedRecord {
-                    topic: record.topic.to_string(),
-                    key,
-                    value,
-                    partition: record.partition,
-                    offset: record.offset,
-                }),
-                (Err(refusal), _) | (_, Err(refusal)) if shown.is_empty() => return Err(refusal),
+                (Ok(key), Ok(value)) => selected.push((record.clone(), key, value)),
+                (Err(refusal), _) | (_, Err(refusal)) if selected.is_empty() => {
+                    return Err(refusal);
+                }
                 _ => break,
             }
         }
-        Ok(shown)
+        let is_costly = !self.recent.is_empty() || size_bytes > INLINE_BYTES_MAX;
+        compute(is_costly, move || {
+            // One budget for the whole response, because a short record may become much JSON.
+            let (mut shown, mut budget) = (Vec::new(), Budget::new(8 * ANSWER_BYTES_MAX));
+            for (record, key, value) in selected {
+                let key = RecordSide::Key.decode(&record, embedding, key, &mut budget);
+                let value = RecordSide::Value.decode(&record, embedding, value, &mut budget);
+                match (key, value) {
+                    (Ok(key), Ok(value)) => shown.push(ConsumedRecord {
+                        topic: record.topic.to_string(),
+                        key,
+                        value,
+                        partition: record.partition,
+                        offset: record.offset,
+                    }),
+                    (Err(refusal), _) | (_, Err(refusal)) if shown.is_empty() => {
+                        return Err(refusal);
+                    }
+                    _ => break,
+                }
+            }
+            Ok(shown)
+        })
+        .await
     }
 
-    async fn decode(
+    /// The schema that a key or value names, if the format has schemas.
+    async fn schema_of(
         &mut self,
         record: &ConsumerRecord,
-        side: &str,
+        side: RecordSide,
         embedding: Embedding,
+    ) -> Result<Option<Arc<Schema>>> {
+        let (Embedding::Schema(_), Some((id, _))) = (embedding, side.payload(record)) else {
+            return Ok(None);
+        };
+        let subject = format!("{}-{side}", record.topic);
+        let mut recent = self.recent.iter();
+        if let Some((_, _, schema)) = recent.find(|known| known.0 == id && known.1 == subject) {
+            return Ok(Some(Arc::clone(schema)));
+        }
+        let schema = self.parse(id, self.bundle(id, &subject).await?).await?;
+        self.recent.push((id, subject, Arc::clone(&schema)));
+        Ok(Some(schema))
+    }
+}
+
+/// Removes the `:.context:` with which a subject may begin.
+fn without_context(subject: &str) -> &str {
+    let qualified = subject
+        .strip_prefix(":.")
+        .and_then(|rest| rest.split_once(':'));
+    qualified.map_or(subject, |(_context, name)| name)
+}
+
+/// The key or the value of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum RecordSide {
+    Key,
+    Value,
+}
+
+impl fmt::Display for RecordSide {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Key => "key",
+            Self::Value => "value",
+        })
+    }
+}
+
+impl RecordSide {
+    fn bytes(self, record: &ConsumerRecord) -> Option<&[u8]> {
+        match self {
+            Self::Key => record.key.as_deref(),
+            Self::Value => record.value.as_deref(),
+        }
+    }
+
+    /// The schema id, from a header or the first bytes, and the payload. `None` if there is no id.
+    fn payload(self, record: &ConsumerRecord) -> Option<(SchemaId, Payload<'_>)> {
+        let name = match self {
+            Self::Key => KEY_HEADER,
+            Self::Value => VALUE_HEADER,
+        };
+        let header = record.headers.iter().rfind(|header| &*header.key == name);
+        let header = header.and_then(|header| header.value.as_deref());
+        wire::split(self.bytes(record)?, header)
+    }
+
+    fn decode(
+        self,
+        record: &ConsumerRecord,
+        embedding: Embedding,
+        schema: Option<Arc<Schema>>,
         budget: &mut Budget,
-    ) -> Result<Value> {
-        let (bytes, header) = match side {
-            "key" => (&record.key, KEY_HEADER),
-            _ => (&record.value, VALUE_HEADER),
+    ) -> Result<Box<RawValue>> {
+        let Some(bytes) = self.bytes(record) else {
+            return Ok(RawValue::NULL.to_owned());
         };
-        let Some(bytes) = bytes else {
-            return Ok(Value::Null);
-        };
-        let header = record
-            .headers
-            .iter()
-            .rfind(|it| &*it.key == header)
-            .and_then(|it| it.value.as_deref());
-        let decoded = match (embedding, wire::split(bytes, header)) {
-            (Embedding::Binary, _) => Ok(STANDARD.encode(bytes).into()),
-            (Embedding::Json, _) => serde_json::from_slice(bytes).map_err(|it| it.to_string()),
-            (Embedding::Schema(_), Some((id, payload))) => {
-                let schema = self
-                    .of_record(id, &format!("{}-{side}", record.topic))
-                    .await?;
-                schema.decode(payload, budget).map_err(|it| it.to_string())
+        let quoted = |text: &str| to_raw_value(text).map_err(|error| error.to_string());
+        let decoded = match (embedding, schema.zip(self.payload(record))) {
+            (_, Some((schema, (_, payload)))) => {
+                let decoded = schema.decode(payload, budget);
+                decoded.map_err(|error| error.to_string())
             }
-            (Embedding::Schema(_), None) if side == "value" => Err("it names no schema".to_owned()),
+            (Embedding::Binary, _) => quoted(&STANDARD.encode(bytes)),
+            (Embedding::Json, _) => {
+                serde_json::from_slice(bytes).map_err(|error| error.to_string())
+            }
+            (Embedding::Schema(_), _) if self == Self::Value => {
+                Err("it names no schema".to_owned())
+            }
             // Values with a schema most often have plain keys.
             _ => str::from_utf8(bytes)
-                .map(Value::from)
-                .map_err(|it| it.to_string()),
+                .map_err(|error| error.to_string())
+                .and_then(quoted),
         };
         decoded.map_err(|reason| {
             let ConsumerRecord {
@@ -341,20 +456,9 @@ impl Schemas {
             Refusal::new(
                 50002,
                 format_args!(
-                    "The {side} at offset {offset} of {topic}-{partition} is no {format}: {reason}"
+                    "The {self} at offset {offset} of {topic}-{partition} is not {format}: {reason}"
                 ),
             )
         })
-    }
-
-    async fn of_record(&mut self, id: SchemaId, subject: &str) -> Result<Arc<Schema>> {
-        if let Some((_, _, schema)) = self.recent.iter().find(|it| it.0 == id && it.1 == subject) {
-            return Ok(Arc::clone(schema));
-        }
-        let schema = self.get(id, subject).await?;
-        self.recent.truncate(Self::RECENT_MAX);
-        self.recent
-            .insert(0, (id, subject.to_owned(), Arc::clone(&schema)));
-        Ok(schema)
     }
 }

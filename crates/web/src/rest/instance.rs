@@ -3,12 +3,14 @@
 //! It reads only while a request asks, and no offset is committed beyond the records that were handed out.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::NewOffset;
 use client::consumer::ConsumerRecord;
 use client::group::Selection;
 use client::{Admin, Consumer, ConsumerConfig, GroupConfig, GroupConsumer, OffsetSpec, Reset};
+use patterns::NamePredicate;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
@@ -47,6 +49,8 @@ pub(super) struct Instance {
     group: GroupConfig,
     config: ConsumerConfig,
     reader: Reader,
+    /// Of a subscription by pattern.
+    predicate: Option<Arc<NamePredicate>>,
     /// Polled, and not handed out yet. The reader is not polled again before these are.
     held: VecDeque<ConsumerRecord>,
     polled_at: Instant,
@@ -75,6 +79,7 @@ impl Instance {
             group,
             config,
             reader: Reader::Idle,
+            predicate: None,
             held: VecDeque::new(),
             polled_at: Instant::now(),
         }
@@ -109,6 +114,7 @@ impl Instance {
         &mut self,
         selection: Selection,
         named: Vec<String>,
+        predicate: Option<Arc<NamePredicate>>,
     ) -> Result<()> {
         if matches!(self.reader, Reader::Assigned(..)) {
             return Err(exclusive());
@@ -118,6 +124,7 @@ impl Instance {
         let member =
             GroupConsumer::new(client, self.config.clone(), self.group.clone(), selection)?;
         self.reader = Reader::Member(Box::new(member), named);
+        self.predicate = predicate;
         Ok(())
     }
 
@@ -155,6 +162,7 @@ impl Instance {
     /// Gives up all partitions, after a commit if commits are automatic.
     pub(super) async fn leave(&mut self) -> Result<()> {
         self.rewind();
+        self.predicate = None;
         let positions = self.positions();
         match std::mem::replace(&mut self.reader, Reader::Idle) {
             Reader::Member(member, _) => Ok(Box::pin(member.close()).await?),
@@ -175,6 +183,10 @@ impl Instance {
             self.rewind();
             self.held = self.poll(timeout_ms.or(self.timeout_ms)).await?.into();
             self.polled_at = Instant::now();
+        }
+        if let Some(predicate) = &self.predicate {
+            // A pattern that has run out of its budget matches no topic, which must not look like an empty topic.
+            predicate.check().map_err(invalid_pattern)?;
         }
         let shown = schemas
             .show(self.held.iter(), self.embedding, bytes_max)
@@ -253,8 +265,31 @@ impl Instance {
         partitions: &[TopicPartition],
         spec: OffsetSpec,
     ) -> Result<BTreeMap<TopicPartition, Offset>> {
-        let asked: Vec<_> = partitions.iter().map(|it| (it.clone(), spec)).collect();
-        let found = Box::pin(self.admin.list_offsets(&asked, self.config.isolation_level)).await?;
+        let asked: Vec<_> = partitions.iter().map(|key| (key.clone(), spec)).collect();
+        self.list_offsets(&asked).await
+    }
+
+    /// The first offset at or after each time, or the end of a partition that has no such record.
+    pub(super) async fn look_up_times(
+        &mut self,
+        times: &[(TopicPartition, OffsetSpec)],
+    ) -> Result<BTreeMap<TopicPartition, Offset>> {
+        let partitions: Vec<_> = times.iter().map(|(key, _)| key.clone()).collect();
+        // The ends are read first, so that a record that is appended meanwhile is not skipped.
+        let mut offsets = self.look_up(&partitions, OffsetSpec::Latest).await?;
+        let found = self.list_offsets(times).await?;
+        offsets.extend(found.into_iter().filter(|(_, offset)| *offset >= 0));
+        Ok(offsets)
+    }
+
+    async fn list_offsets(
+        &mut self,
+        asked: &[(TopicPartition, OffsetSpec)],
+    ) -> Result<BTreeMap<TopicPartition, Offset>> {
+        if asked.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let found = Box::pin(self.admin.list_offsets(asked, self.config.isolation_level)).await?;
         found
             .into_iter()
             .map(|(partition, it)| Ok((partition, it?.offset)))
@@ -307,6 +342,10 @@ impl Instance {
         all.filter_map(|it| position(&it).map(|offset| (it, offset.into())))
             .collect()
     }
+}
+
+pub(super) fn invalid_pattern(error: patterns::Error) -> Refusal {
+    Refusal::new(422, format_args!("Invalid field `topic_pattern`: {error}"))
 }
 
 fn exclusive() -> Refusal {

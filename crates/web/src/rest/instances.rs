@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::error::TrySendError;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tracing::debug;
 
@@ -31,18 +31,29 @@ type Key = (Option<String>, String, String);
 /// What a request wants done. It returns whether the instance goes on.
 type Order = Box<dyn for<'i> FnOnce(&'i mut Instance) -> BoxFuture<'i, bool> + Send>;
 
-/// Shared. The lock is held for a lookup only.
-#[derive(Clone, Debug)]
+/// The number of consumers of each user who has any.
+type ConsumerCounts = Arc<Mutex<HashMap<Option<String>, usize>>>;
+
+/// Shared. The locks are held for a lookup only.
+#[derive(Clone, Debug, Default)]
 pub(super) struct Instances {
     mailboxes: Arc<Mutex<HashMap<Key, mpsc::Sender<Order>>>>,
-    seats: Arc<Semaphore>,
+    counts: ConsumerCounts,
 }
 
-impl Default for Instances {
-    fn default() -> Self {
-        Self {
-            mailboxes: Arc::default(),
-            seats: Arc::new(Semaphore::new(COUNT_MAX)),
+/// Counts one consumer, with or without an instance, against the limits of the node and the user until it is dropped.
+#[derive(Debug)]
+pub(super) struct ConsumerPermit {
+    counts: ConsumerCounts,
+    user: Option<String>,
+}
+
+impl Drop for ConsumerPermit {
+    fn drop(&mut self) {
+        let mut counts = self.counts.lock();
+        match counts.get_mut(&self.user) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(counts.remove(&self.user)),
         }
     }
 }
@@ -55,14 +66,23 @@ pub(super) struct Named {
 }
 
 impl Instances {
-    /// The place of one consumer, which is free again when this is dropped.
-    pub(super) fn seat(&self) -> Result<OwnedSemaphorePermit> {
-        let full = format_args!(
-            "This node has {COUNT_MAX} consumers already: delete some, or use another broker"
-        );
-        Arc::clone(&self.seats)
-            .try_acquire_owned()
-            .map_err(|_full| Refusal::new(429, full))
+    /// Fails with 429 if the node or the user has too many consumers.
+    pub(super) fn permit(&self, user: Option<&str>) -> Result<ConsumerPermit> {
+        let (user, mut counts) = (user.map(str::to_owned), self.counts.lock());
+        if counts.values().sum::<usize>() >= COUNT_MAX {
+            let message = format_args!(
+                "This node has {COUNT_MAX} consumers already: delete some, or use another broker"
+            );
+            return Err(Refusal::new(429, message));
+        }
+        let count = counts.entry(user.clone()).or_default();
+        if user.is_some() && *count >= OF_USER_MAX {
+            let message = format_args!("A user has {OF_USER_MAX} consumers on a node at most");
+            return Err(Refusal::new(429, message));
+        }
+        *count += 1;
+        let counts = Arc::clone(&self.counts);
+        Ok(ConsumerPermit { counts, user })
     }
 
     pub(super) fn named(self, viewer: &Viewer, group: String, name: String) -> Named {
@@ -75,20 +95,9 @@ impl Instances {
 
 impl Named {
     /// Gives the instance a task, which ends when it is deleted or unused, and with the runtime at the latest.
-    pub(super) fn start(self, mut instance: Instance, seat: OwnedSemaphorePermit) -> Result<()> {
+    pub(super) fn start(self, mut instance: Instance, permit: ConsumerPermit) -> Result<()> {
         let (mailbox, mut orders) = mpsc::channel::<Order>(WAITING_MAX);
         let mut mailboxes = self.instances.mailboxes.lock();
-        if mailboxes
-            .keys()
-            .filter(|it| it.0.is_some() && it.0 == self.key.0)
-            .count()
-            >= OF_USER_MAX
-        {
-            return Err(Refusal::new(
-                429,
-                format_args!("A user has {OF_USER_MAX} consumers on a node at most"),
-            ));
-        }
         match mailboxes.entry(self.key.clone()) {
             Entry::Vacant(entry) => drop(entry.insert(mailbox)),
             Entry::Occupied(_) => {
@@ -108,9 +117,15 @@ impl Named {
             if let Err(refusal) = instance.leave().await {
                 debug!(group = ?self.key.1, refusal.message, "an unused consumer is closed without a commit");
             }
-            drop(seat);
+            drop(permit);
         });
         Ok(())
+    }
+
+    /// Fails with 40403 unless the user has this instance.
+    pub(super) fn existing(self) -> Result<Self> {
+        let exists = self.instances.mailboxes.lock().contains_key(&self.key);
+        exists.then_some(self).ok_or_else(no_instance)
     }
 
     /// Has the instance do something. If the caller leaves meanwhile, that is given up.
@@ -162,4 +177,24 @@ fn no_instance() -> Refusal {
         40403,
         "Consumer instance not found. It lives on the broker that has created it, until 5 minutes after its last request",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn permits_count_for_their_user_and_for_the_node() {
+        let instances = Instances::default();
+        let take_all =
+            |user| std::iter::from_fn(|| instances.permit(user).ok()).collect::<Vec<_>>();
+        let mut of_ana = take_all(Some("ana"));
+        assert_eq!(of_ana.len(), OF_USER_MAX);
+        let anonymous = take_all(None);
+        assert_eq!(anonymous.len(), COUNT_MAX - OF_USER_MAX);
+        of_ana.pop();
+        assert_eq!(take_all(Some("ana")).len(), 1);
+        drop((of_ana, anonymous));
+        assert!(instances.counts.lock().is_empty());
+    }
 }

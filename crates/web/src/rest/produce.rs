@@ -1,25 +1,36 @@
 //! Writes records, as version 2 has it. All records of a request are converted before the first is sent.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
-use axum::extract::Path;
-use axum::http::HeaderMap;
+use axum::extract::{FromRequest as _, Path, Request};
 use axum::http::header::CONTENT_TYPE;
-use client::producer::Record;
+use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
+use client::producer::{Delivery, Record};
+use futures_util::{StreamExt as _, stream};
 use schemas::Budget;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::json;
+use serde_json::value::RawValue;
+use tokio::task::coop::consume_budget;
 use utoipa::ToSchema;
 
-use super::body::{Body, V2};
-use super::embedded::{Embedding, Encoder, Schemas};
+use super::body::{Body, INLINE_BYTES_MAX, V2_MEDIA_TYPE, authorize_write, compute};
+use super::embedded::{Embedding, Encoder, RecordSide, Schemas};
+use super::json::{children, read};
 use crate::Viewer;
 use crate::service::{Refusal, Result};
 
 /// Each takes memory until all are acknowledged.
 const RECORDS_MAX: usize = 100_000;
-/// For the schemas of one request: four for each byte of the largest body.
-const STEPS: usize = 32 << 20;
+/// A response for more records is sent in chunks, because it may be twenty times as large as its request.
+const OUTCOMES_PER_CHUNK: usize = 1000;
+/// Avro's defaults add bytes that a request does not have. Its encoded records may be this many times its size,
+/// plus [`ALLOWANCE_BYTES`].
+const EXPANSION_MAX: usize = 8;
+/// The size that even the smallest request may have after encoding, and for which it gets a [`Budget`].
+const ALLOWANCE_BYTES: usize = 1 << 20;
 
 /// Records to write. With a schema format, keys and values each need a schema or the id of one.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -30,19 +41,34 @@ pub(super) struct NewRecords {
     /// It is registered under `TOPIC-value`.
     value_schema: Option<String>,
     value_schema_id: Option<i64>,
-    records: Vec<NewRecord>,
+    #[schema(value_type = Vec<NewRecord>)]
+    records: Box<RawValue>,
 }
 
 /// A record to write.
 #[derive(Debug, Deserialize, ToSchema)]
 struct NewRecord {
-    #[serde(default)]
-    key: Value,
-    #[serde(default)]
-    value: Value,
+    #[schema(value_type = Value, required = false)]
+    key: Option<Box<RawValue>>,
+    #[schema(value_type = Value, required = false)]
+    value: Option<Box<RawValue>>,
     /// Unless it is given, the key decides as in Java's producer.
     partition: Option<i32>,
 }
+
+/// A record that is ready for the producer.
+#[derive(Debug, Default, PartialEq)]
+struct EncodedRecord {
+    key: Option<Bytes>,
+    value: Option<Bytes>,
+    partition: Option<i32>,
+}
+
+/// `None` stands for `{}`, whose three bytes in the request are too few to pay for an [`EncodedRecord`].
+type EncodedRecords = Vec<Option<Box<EncodedRecord>>>;
+
+/// A record that the producer has taken, or the reason why it has not.
+type SendResult = Result<Delivery, Box<Refusal>>;
 
 /// What became of each record, in their order.
 #[derive(Debug, Serialize, ToSchema)]
@@ -69,10 +95,9 @@ struct Outcome {
 pub(super) async fn produce(
     schemas: Schemas,
     Path(topic): Path<String>,
-    headers: HeaderMap,
-    Body(new, _held): Body<NewRecords>,
-) -> Result<V2<Written>> {
-    Box::pin(write(schemas, &topic, &headers, new)).await
+    request: Request,
+) -> Result<Response> {
+    Box::pin(write(schemas, &topic, None, request)).await
 }
 
 /// Writes records into one partition.
@@ -83,130 +108,282 @@ pub(super) async fn produce(
 pub(super) async fn produce_to_partition(
     schemas: Schemas,
     Path((topic, partition)): Path<(String, i32)>,
-    headers: HeaderMap,
-    Body(mut new, _held): Body<NewRecords>,
-) -> Result<V2<Written>> {
-    new.records
-        .iter_mut()
-        .for_each(|it| it.partition = Some(partition));
-    Box::pin(write(schemas, &topic, &headers, new)).await
+    request: Request,
+) -> Result<Response> {
+    Box::pin(write(schemas, &topic, Some(partition), request)).await
 }
 
 async fn write(
-    mut schemas: Schemas,
+    schemas: Schemas,
     topic: &str,
-    headers: &HeaderMap,
-    new: NewRecords,
-) -> Result<V2<Written>> {
+    partition: Option<i32>,
+    request: Request,
+) -> Result<Response> {
     let types = "The Content-Type names the format, as in application/vnd.kafka.json.v2+json";
-    let embedding =
-        Embedding::in_header(headers, CONTENT_TYPE).ok_or_else(|| Refusal::new(415, types))?;
-    if !(1..=RECORDS_MAX).contains(&new.records.len()) {
-        return Err(Refusal::new(
-            422,
-            format_args!("A request has 1 to {RECORDS_MAX} records"),
-        ));
-    }
-    let (has_keys, has_values) = (
-        new.records.iter().any(|it| !it.key.is_null()),
-        new.records.iter().any(|it| !it.value.is_null()),
-    );
-    let of_keys = ("key", has_keys, new.key_schema_id, new.key_schema);
-    let keys = encoder(&mut schemas, topic, embedding, of_keys).await?;
-    let of_values = ("value", has_values, new.value_schema_id, new.value_schema);
-    let values = encoder(&mut schemas, topic, embedding, of_values).await?;
-    let (topic, mut budget) = (Arc::<str>::from(topic), Budget::new(STEPS));
-    let mut records = Vec::with_capacity(new.records.len());
-    for (index, new) in new.records.into_iter().enumerate() {
-        let refusal = |side, reason| {
-            Refusal::new(
-                42203,
-                format_args!("The {side} of record {index}: {reason}"),
-            )
-        };
-        records.push(Record {
-            topic: Arc::clone(&topic),
-            partition: new.partition,
-            key: keys
-                .encode(&new.key, &mut budget)
-                .map_err(|it| refusal("key", it))?,
-            value: values
-                .encode(&new.value, &mut budget)
-                .map_err(|it| refusal("value", it))?,
-            ..Record::default()
-        });
-    }
-    Ok(V2(Written {
-        offsets: send(&schemas.viewer, &records).await?,
+    let embedding = Embedding::in_header(request.headers(), CONTENT_TYPE)
+        .ok_or_else(|| Refusal::new(415, types))?;
+    authorize_write(&schemas.viewer, topic)?;
+    let body = Body::<NewRecords>::from_request(request, &()).await?;
+    let size_bytes = body.0.records.get().len();
+    let (body, keys, values) = match Encoder::plain(embedding) {
+        Some(encoder) => (body, encoder.clone(), encoder),
+        None => {
+            // The records are checked first, so that an invalid request registers no schema.
+            let scan = move || Ok((body.0.sides_in_use()?, body));
+            let ([has_keys, has_values], body) =
+                compute(size_bytes > INLINE_BYTES_MAX, scan).await?;
+            let new = &body.0;
+            let key = (has_keys, new.key_schema_id, new.key_schema.as_deref());
+            let keys = encoder(&schemas, topic, embedding, RecordSide::Key, key).await?;
+            let value = (has_values, new.value_schema_id, new.value_schema.as_deref());
+            let values = encoder(&schemas, topic, embedding, RecordSide::Value, value).await?;
+            (body, keys, values)
+        }
+    };
+    let written = Written {
+        offsets: Vec::new(),
         key_schema_id: keys.schema_id(),
         value_schema_id: values.schema_id(),
-    }))
+    };
+    let is_costly = keys.is_costly(size_bytes) || values.is_costly(size_bytes);
+    let Body(new, held) = body;
+    let encode = move || Ok((new.encode(&keys, &values)?, held));
+    let (records, _held) = compute(is_costly, encode).await?;
+    let results = send(&schemas.viewer, topic, partition, records).await?;
+    Ok(respond(&written, results).await)
 }
 
+impl NewRecords {
+    /// Parses one record at a time, after their number has been checked.
+    fn records(&self) -> Result<impl Iterator<Item = Result<NewRecord>>> {
+        let list = || children(&self.records).map_err(|error| error.within(".records"));
+        if !(1..=RECORDS_MAX).contains(&list()?.take(RECORDS_MAX + 1).count()) {
+            return Err(Refusal::new(
+                422,
+                format_args!("A request has 1 to {RECORDS_MAX} records"),
+            ));
+        }
+        Ok(list()?.enumerate().map(|(index, record)| {
+            read(record).map_err(|error| error.within(format_args!(".records[{index}]")).into())
+        }))
+    }
+
+    /// Whether any record has a key, and whether any has a value.
+    fn sides_in_use(&self) -> Result<[bool; 2]> {
+        self.records()?
+            .try_fold([false; 2], |[keys, values], record| {
+                let record = record?;
+                Ok([
+                    keys || record.key.is_some(),
+                    values || record.value.is_some(),
+                ])
+            })
+    }
+
+    fn encode(&self, keys: &Encoder, values: &Encoder) -> Result<EncodedRecords> {
+        let size_bytes = self.records.get().len();
+        let mut budget = Budget::for_records(size_bytes + ALLOWANCE_BYTES);
+        let (bytes_max, mut total_bytes) = (EXPANSION_MAX * size_bytes + ALLOWANCE_BYTES, 0);
+        let mut records = Vec::new();
+        for (index, new) in self.records()?.enumerate() {
+            let mut encode = |side, encoder: &Encoder, json: Option<Box<RawValue>>| {
+                let bytes = encoder
+                    .encode(json.as_deref(), &mut budget)
+                    .map_err(|reason| {
+                        Refusal::new(
+                            42203,
+                            format_args!("The {side} of record {index}: {reason}"),
+                        )
+                    })?;
+                total_bytes += bytes.as_ref().map_or(0, Bytes::len);
+                if total_bytes > bytes_max {
+                    let message = format_args!(
+                        "The schema's defaults expand the records to more than {bytes_max} bytes: send fewer at a time"
+                    );
+                    return Err(Refusal::new(413, message));
+                }
+                Ok(bytes)
+            };
+            let new = new?;
+            let record = EncodedRecord {
+                key: encode(RecordSide::Key, keys, new.key)?,
+                value: encode(RecordSide::Value, values, new.value)?,
+                partition: new.partition,
+            };
+            records.push((record != EncodedRecord::default()).then(|| Box::new(record)));
+        }
+        Ok(records)
+    }
+}
+
+/// The encoder of one side, for a format that has schemas.
 async fn encoder(
-    schemas: &mut Schemas,
+    schemas: &Schemas,
     topic: &str,
     embedding: Embedding,
-    (side, is_needed, id, text): (&str, bool, Option<i64>, Option<String>),
+    side: RecordSide,
+    (is_needed, id, text): (bool, Option<i64>, Option<&str>),
 ) -> Result<Encoder> {
     let subject = format!("{topic}-{side}");
     let id = match (embedding, id, text) {
-        (Embedding::Schema(_), Some(id), _) => Some(id),
+        (_, Some(id), _) => Some(id),
         (Embedding::Schema(format), None, Some(text)) => {
-            schemas.register(&subject, format, &text).await?["id"].as_i64()
+            schemas.register(&subject, format, text).await?["id"].as_i64()
         }
-        (Embedding::Schema(_), None, None) if is_needed => {
-            let code = if side == "key" { 42201 } else { 42202 };
+        _ if is_needed => {
+            let code = if side == RecordSide::Key {
+                42201
+            } else {
+                42202
+            };
             return Err(Refusal::new(
                 code,
                 format_args!("Request includes {side}s but does not include {side} schema"),
             ));
         }
-        _ => return Ok(Encoder::plain(embedding).unwrap_or(Encoder::Binary)),
+        _ => return Ok(Encoder::Binary),
     };
     schemas.encoder(id, &subject).await
 }
 
-/// The request fails as a whole only if nothing was written, and no record is to blame.
-async fn send(viewer: &Viewer, records: &[Record]) -> Result<Vec<Outcome>> {
-    let producer = viewer.producer().await?;
-    let mut deliveries = Vec::with_capacity(records.len());
-    for record in records {
-        match producer.send(record).await {
-            Err(error) if deliveries.is_empty() => return Err(error.into()),
-            sent => deliveries.push(sent),
+/// Returns when all records are acknowledged or have failed. The request fails as a whole only if nothing was written,
+/// and no record is to blame.
+async fn send(
+    viewer: &Viewer,
+    topic: &str,
+    partition: Option<i32>,
+    records: EncodedRecords,
+) -> Result<Vec<SendResult>> {
+    let (producer, topic) = (viewer.producer().await?, Arc::<str>::from(topic));
+    let mut results = Vec::with_capacity(records.len());
+    for encoded in records {
+        let encoded = encoded.map(|boxed| *boxed).unwrap_or_default();
+        let record = Record {
+            topic: Arc::clone(&topic),
+            partition: partition.or(encoded.partition),
+            key: encoded.key,
+            value: encoded.value,
+            ..Record::default()
+        };
+        match producer.send(&record).await {
+            Err(error) if results.is_empty() => return Err(error.into()),
+            result => results.push(result.map_err(|error| Box::new(error.into()))),
         }
+        // Neither sending nor waiting yields by itself while it can proceed.
+        consume_budget().await;
     }
-    let mut outcomes = Vec::with_capacity(records.len());
-    for delivery in deliveries {
-        let receipt = async { delivery?.wait().await }.await;
-        outcomes.push(match receipt.map_err(Refusal::from) {
-            Ok(receipt) => Outcome {
-                partition: Some(receipt.partition),
-                offset: Some(receipt.offset),
-                ..Outcome::default()
-            },
-            Err(refusal) => Outcome {
-                error_code: Some(if refusal.code < 1000 {
-                    50002
-                } else {
-                    refusal.code
-                }),
-                error: Some(refusal.message),
-                ..Outcome::default()
-            },
+    let (mut is_denied, mut message) = (true, None);
+    for result in &results {
+        let outcome = outcome(result).await;
+        is_denied &= outcome.error_code == Some(40301);
+        message = outcome.error;
+        consume_budget().await;
+    }
+    match message {
+        Some(message) if is_denied => Err(Refusal::new(40301, message)),
+        _ => Ok(results),
+    }
+}
+
+async fn outcome(result: &SendResult) -> Outcome {
+    let receipt = match result {
+        Ok(delivery) => delivery.wait().await.map_err(Refusal::from),
+        Err(refusal) => Err(Refusal::clone(refusal)),
+    };
+    match receipt {
+        Ok(receipt) => Outcome {
+            partition: Some(receipt.partition),
+            offset: Some(receipt.offset),
+            ..Outcome::default()
+        },
+        Err(refusal) => Outcome {
+            error_code: Some(if refusal.code < 1000 {
+                50002
+            } else {
+                refusal.code
+            }),
+            error: Some(refusal.message),
+            ..Outcome::default()
+        },
+    }
+}
+
+/// Serializes `written` with the outcomes in the place of its empty `offsets`.
+async fn respond(written: &Written, results: Vec<SendResult>) -> Response {
+    let is_short = results.len() <= OUTCOMES_PER_CHUNK;
+    let frame = json!(written).to_string();
+    let (head, tail) = frame.split_at(frame.find(']').unwrap_or_default());
+    let outcomes =
+        stream::iter(results.into_iter().enumerate()).then(|(index, result)| async move {
+            consume_budget().await;
+            let text = serde_json::to_string(&outcome(&result).await).unwrap_or_default();
+            if index == 0 { text } else { format!(",{text}") }
         });
+    let pieces = stream::iter([head.to_owned()])
+        .chain(outcomes)
+        .chain(stream::iter([tail.to_owned()]));
+    let body = if is_short {
+        axum::body::Body::from(pieces.collect::<String>().await)
+    } else {
+        let chunks = pieces.chunks(OUTCOMES_PER_CHUNK);
+        axum::body::Body::from_stream(chunks.map(|chunk| Ok::<_, Infallible>(chunk.concat())))
+    };
+    ([(CONTENT_TYPE, V2_MEDIA_TYPE)], body).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use schemas::{Format, Schema};
+
+    use super::*;
+    use crate::rest::body::parse;
+
+    fn encode(body: &str, values: &Encoder) -> Result<EncodedRecords> {
+        parse::<NewRecords>(body.as_bytes())?.encode(&Encoder::Json, values)
     }
-    match &outcomes[..] {
-        [
-            Outcome {
-                error: Some(message),
-                ..
-            },
-            ..,
-        ] if outcomes.iter().all(|it| it.error_code == Some(40301)) => {
-            Err(Refusal::new(40301, message))
+
+    #[test]
+    fn a_misplaced_payload_is_rejected_by_name_and_a_tombstone_is_accepted() {
+        for (body, field) in [
+            (r#"{"records": [{"name": "ana"}]}"#, "`records[0].name`"),
+            (r#"{"records": [{}, {"Value": 1}]}"#, "`records[1].Value`"),
+            (r#"{"records": [{"headers": []}]}"#, "`records[0].headers`"),
+            (r#"{"records": [["k", "v", 0]]}"#, "`records[0]`"),
+            (r#"{"records": [null]}"#, "`records[0]`"),
+            (r#"{"records": {"value": 1}}"#, "`records`"),
+            (r#"{"records": [{}], "value": 1}"#, "`value`"),
+        ] {
+            let refusal = encode(body, &Encoder::Json).unwrap_err();
+            assert_eq!(refusal.code, 422);
+            assert!(refusal.message.contains(field), "{refusal:?}");
         }
-        _ => Ok(outcomes),
+        let body = r#"{"value_schema_id": "1", "records": [{"key": 1.0, "value": null, "partition": "2"}]}"#;
+        let tombstone = EncodedRecord {
+            key: Some("1.0".into()),
+            value: None,
+            partition: Some(2),
+        };
+        assert_eq!(
+            encode(body, &Encoder::Json).unwrap(),
+            [Some(Box::new(tombstone))]
+        );
+    }
+
+    #[test]
+    fn the_number_of_records_is_checked_before_any_is_parsed() {
+        let body = format!(r#"{{"records": [{}0]}}"#, "0,".repeat(RECORDS_MAX));
+        let refusal = encode(&body, &Encoder::Json).unwrap_err();
+        assert_eq!(refusal.message, "A request has 1 to 100000 records");
+    }
+
+    #[test]
+    fn defaults_cannot_expand_a_request_without_limit() {
+        let field = json!({ "name": "a", "type": "string", "default": "x".repeat(100_000) });
+        let schema = json!({ "type": "record", "name": "R", "fields": [field] });
+        let schema = Schema::parse(Format::Avro, &schema.to_string(), &[]).unwrap();
+        let encoder = Encoder::Schema(1, Arc::new(schema));
+        let body = |count| json!({ "records": vec![json!({ "value": {} }); count] }).to_string();
+        assert_eq!(encode(&body(5), &encoder).unwrap().len(), 5);
+        assert_eq!(encode(&body(20), &encoder).unwrap_err().code, 413);
     }
 }

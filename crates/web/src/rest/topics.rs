@@ -10,17 +10,16 @@ use axum::response::Response;
 use client::admin::{Resource, ResourceKind};
 use client::metadata::Partition;
 use client::{Admin, Consumer, ConsumerConfig, Error, IsolationLevel, OffsetSpec};
-use registry::Reply;
 use serde::{Deserialize, Serialize};
 use types::TopicPartition;
 use utoipa::{IntoParams, ToSchema};
 
-use super::body::V2;
+use super::body::{V2, json_response};
 use super::embedded::{ConsumedRecord, Embedding, Schemas};
 use super::instance::{consumer_config, wait_of};
 use super::instances::Instances;
 use crate::Viewer;
-use crate::service::{Result, respond};
+use crate::service::Result;
 use crate::visit::for_records;
 
 /// The ids of the brokers that serve.
@@ -173,7 +172,7 @@ pub(super) async fn partition_records(
     headers: HeaderMap,
 ) -> Result<Response> {
     find(schemas.viewer.admin(), &name, index).await?;
-    let _seat = instances.seat()?;
+    let _permit = instances.permit(schemas.viewer.user())?;
     // A fetch that waits would hold up the other requests on the user's connections.
     let client = Box::pin(for_records(schemas.viewer.admin().client())).await?;
     let config = ConsumerConfig {
@@ -188,7 +187,7 @@ pub(super) async fn partition_records(
     let shown = schemas
         .show(records.iter(), embedding, from.max_bytes)
         .await?;
-    Ok(respond(Reply::json(shown), embedding.media_type()))
+    Ok(json_response(&shown, embedding.media_type()))
 }
 
 pub(super) fn resource(topic: &str) -> Resource {

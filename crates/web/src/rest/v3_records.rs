@@ -1,55 +1,69 @@
-//! Writes records, as version 3 has it: the body is one record after another, for as long as the client likes, and each gets
-//! its answer as soon as it is acknowledged.
+//! Writes records with version 3. The body of `records` is one record after another, for as long as the client likes, and
+//! each gets its response as soon as it is acknowledged. `records:batch` has one response for a list of records.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Extension;
-use axum::body::{Body, BodyDataStream};
-use axum::extract::{Path, Request, State};
+use axum::body::Body;
+use axum::extract::{FromRequest as _, Path, Request, State};
+use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use client::producer::{Delivery, Record, RecordHeader};
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 use schemas::Budget;
-use serde::Deserialize;
-use serde_json::{Value, json};
-use tokio::time::timeout;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use serde_json::value::RawValue;
+use tokio::task::coop::consume_budget;
 use utoipa::ToSchema;
 
-use super::body::parse;
-use super::embedded::{Embedding, Encoder, Schemas};
+use super::body::{
+    self, INLINE_BYTES_MAX, authorize_write, compute, json_response, parse, parse_timestamp,
+};
+use super::embedded::{Embedding, Encoder, RecordSide, Schemas};
+use super::json::{children, read};
+use super::json_stream::{JsonObjectStream, RECORD_BYTES_MAX};
 use super::v3::{AtTopic, Cluster};
+use crate::body_budget::BodyBudget;
 use crate::peer::Peer;
-use crate::service::{Held, Refusal, Result, Room};
+use crate::service::{Refusal, Result};
 use crate::{App, guard};
 
-/// Of the JSON of one record.
-const RECORD_BYTES_MAX: usize = 2 << 20;
-/// Records of a stream that are sent and not answered yet.
+/// Records of a stream that are sent and not answered yet, and entries of a batch.
 const IN_FLIGHT_MAX: usize = 1000;
-/// A stream ends whose client has sent nothing for so long.
-const SILENT_MAX: Duration = Duration::from_mins(1);
 /// Ways to name a schema that a stream remembers.
 const CHOICES_MAX: usize = 8;
+/// As in Confluent's proxy.
+const ENTRY_ID_CHARS_MAX: usize = 80;
 
-/// Streams have room of their own, since they stay for hours.
+/// Streams have a budget of their own, since they stay for hours.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Streams(Room);
+pub(super) struct Streams(BodyBudget);
 
 /// A record to write.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(super) struct StreamedRecord {
+    /// Only in a batch, where it is required: 1 to 80 characters that identify the entry in the response.
+    id: Option<String>,
     partition_id: Option<i32>,
     headers: Option<Vec<NewHeader>>,
     key: Option<Data>,
     value: Option<Data>,
-    /// As in `2026-01-31T12:00:00Z`.
+    /// As in `2026-01-31T12:00:00Z`, or seconds since 1970.
     timestamp: Option<String>,
+}
+
+/// Records to write with one request.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct ProduceBatchRequest {
+    /// 1 to 1,000 records, each with an `id` of its own.
+    #[schema(value_type = Vec<StreamedRecord>)]
+    entries: Box<RawValue>,
 }
 
 /// A header.
@@ -57,35 +71,94 @@ pub(super) struct StreamedRecord {
 struct NewHeader {
     name: String,
     /// Base64.
-    #[serde(default)]
-    value: Value,
+    #[schema(value_type = Option<String>)]
+    value: Option<Box<RawValue>>,
 }
 
-/// A key or value.
+/// A key or value. Without a type or schema, it is written with the latest schema of the subject.
 #[derive(Debug, Deserialize, ToSchema)]
 struct Data {
-    #[serde(flatten)]
-    choice: Choice,
-    #[serde(default)]
-    data: Value,
-}
-
-/// How a key or value is written. With none of these, it is by the latest schema of the subject.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Deserialize, ToSchema)]
-struct Choice {
     /// `BINARY`, `STRING` or `JSON`; with a schema `AVRO`, `JSONSCHEMA`, `PROTOBUF` or `XML`.
     r#type: Option<String>,
     /// `TOPIC-key` or `TOPIC-value`, unless it is given.
     subject: Option<String>,
     /// Only `TOPIC_NAME`: for the others, give the subject.
     subject_name_strategy: Option<String>,
+    /// It must be registered under the subject.
     schema_id: Option<i64>,
     schema_version: Option<i32>,
     /// It is registered under the subject.
     schema: Option<String>,
+    #[schema(value_type = Value, required = false)]
+    data: Option<Box<RawValue>>,
 }
 
-/// Writes one record, or many that follow each other in the body. Each has an answer with its own `error_code`.
+/// The fields of a [`Data`] that select its [`Encoder`].
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct EncoderChoice {
+    side: RecordSide,
+    r#type: Option<String>,
+    subject: Option<String>,
+    subject_name_strategy: Option<String>,
+    schema_id: Option<i64>,
+    schema_version: Option<i32>,
+    schema: Option<String>,
+}
+
+/// How a key or value was written.
+#[derive(Clone, Debug, Default, Serialize)]
+struct ProducedData {
+    r#type: &'static str,
+    #[serde(flatten)]
+    schema: Option<ProducedSchema>,
+    size: usize,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct ProducedSchema {
+    subject: String,
+    schema_id: Option<i64>,
+    schema_version: Option<i64>,
+}
+
+/// The response for a record that was written.
+#[derive(Debug, Default, Serialize)]
+struct ProducedRecord {
+    /// 200 in a stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error_code: Option<u16>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
+    cluster_id: String,
+    topic_name: String,
+    timestamp: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<ProducedData>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<ProducedData>,
+    partition_id: i32,
+    offset: i64,
+}
+
+/// The response for a record that was not written.
+#[derive(Debug, Serialize)]
+struct RejectedRecord {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
+    error_code: u16,
+    message: String,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct ProduceBatchResponse {
+    successes: Vec<ProducedRecord>,
+    failures: Vec<RejectedRecord>,
+}
+
+/// A record that the producer has taken, and its response without partition and offset.
+type PendingRecord = (Delivery, Box<ProducedRecord>);
+
+/// Writes one record, or many that follow each other in the body. Each has a response with its own `error_code`.
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records", params(AtTopic),
     request_body = StreamedRecord, responses((status = OK, body = Object)))]
 pub(super) async fn produce_records(
@@ -98,118 +171,244 @@ pub(super) async fn produce_records(
     request: Request,
 ) -> Response {
     let Cluster { id, headers, .. } = cluster;
-    let writer = Writer {
-        // Each counts for a large record, not for the largest.
-        _held: streams.0.hold(&headers, RECORD_BYTES_MAX / 8).await,
-        objects: Objects::new(request.into_body().into_data_stream()),
-        schemas,
-        chosen: HashMap::new(),
-        head: json!({ "error_code": 200, "cluster_id": id, "topic_name": at.topic }),
-        topic: at.topic.into(),
-        app: app.clone(),
+    let reservation = streams.0.reservation(schemas.viewer.user());
+    let mut objects = JsonObjectStream::new(request.into_body().into_data_stream(), reservation);
+    let mut writer = Writer::new(app.clone(), id, at.topic, schemas);
+    // A client that streams may wait for the response's headers before it sends a record. Any other can be told by
+    // the status that its only record is invalid.
+    let mut first = None;
+    if objects.remaining_bytes().is_some() {
+        first = writer.send_next(&mut objects).await;
+    }
+    let status = match &first {
+        Some(Err(refusal)) if refusal.code == 422 && objects.is_finished() => {
+            StatusCode::UNPROCESSABLE_ENTITY
+        }
+        _ => StatusCode::OK,
     };
-    let sent = stream::unfold(writer, |mut writer| async move {
-        let object = writer.objects.next().await?;
-        let sent = Box::pin(async { writer.send(parse(&object?)?).await }).await;
-        Some((answer(sent), writer))
+    let rest = stream::unfold((writer, objects), |(mut writer, mut objects)| async move {
+        let pending = writer.send_next(&mut objects).await?;
+        Some((pending, (writer, objects)))
     });
-    let answers = sent.buffered(IN_FLIGHT_MAX).map(Ok::<_, Infallible>);
-    let answers = answers.take_until(guard::until_out(app, peer, headers));
-    (
-        [(CONTENT_TYPE, "application/json")],
-        Body::from_stream(answers),
-    )
-        .into_response()
+    let lines = stream::iter(first).chain(rest).map(response_line);
+    let lines = lines.buffered(IN_FLIGHT_MAX).map(Ok::<_, Infallible>);
+    let body = Body::from_stream(lines.take_until(guard::until_out(app, peer, headers)));
+    (status, [(CONTENT_TYPE, "application/json")], body).into_response()
 }
 
-async fn answer(sent: Result<(Delivery, Value)>) -> String {
+/// Writes a list of records. Each succeeds or fails on its own, but none is written if the body is invalid.
+#[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records:batch", params(AtTopic),
+    request_body = ProduceBatchRequest, responses((status = MULTI_STATUS, body = Object)))]
+pub(super) async fn produce_batch(
+    State(app): State<App>,
+    schemas: Schemas,
+    cluster: Cluster,
+    Path(at): Path<AtTopic>,
+    request: Request,
+) -> Result<Response> {
+    authorize_write(&schemas.viewer, &at.topic)?;
+    let body::Body(batch, held) =
+        body::Body::<ProduceBatchRequest>::from_request(request, &()).await?;
+    let is_costly = batch.entries.get().len() > INLINE_BYTES_MAX;
+    let (entries, _held) = compute(is_costly, move || Ok((batch.entries()?, held))).await?;
+    let mut writer = Writer::new(app, cluster.id, at.topic, schemas);
+    let mut pending = Vec::with_capacity(entries.len());
+    for mut entry in entries {
+        pending.push((entry.id.take(), Box::pin(writer.send(entry)).await));
+    }
+    let mut response = ProduceBatchResponse::default();
+    for (id, pending) in pending {
+        match acknowledged(id, pending).await {
+            Ok(record) => response.successes.push(record),
+            Err(record) => response.failures.push(record),
+        }
+    }
+    let response = json_response(&response, "application/json");
+    Ok((StatusCode::MULTI_STATUS, response).into_response())
+}
+
+impl ProduceBatchRequest {
+    fn entries(&self) -> Result<Vec<StreamedRecord>> {
+        let list = children(&self.entries).map_err(|error| error.within(".entries"))?;
+        let list: Vec<_> = list.take(IN_FLIGHT_MAX + 1).collect();
+        if !(1..=IN_FLIGHT_MAX).contains(&list.len()) {
+            let message = format_args!("A batch has 1 to {IN_FLIGHT_MAX} entries");
+            return Err(Refusal::new(42208, message));
+        }
+        let (mut entries, mut ids) = (Vec::with_capacity(list.len()), HashSet::new());
+        for (index, entry) in list.into_iter().enumerate() {
+            let entry: StreamedRecord =
+                read(entry).map_err(|error| error.within(format_args!(".entries[{index}]")))?;
+            let id = entry.id.clone().unwrap_or_default();
+            if !(1..=ENTRY_ID_CHARS_MAX).contains(&id.chars().count()) || !ids.insert(id) {
+                let message = format_args!(
+                    "Invalid field `entries[{index}].id`: each entry needs a distinct id of 1 to {ENTRY_ID_CHARS_MAX} characters"
+                );
+                return Err(Refusal::new(42208, message));
+            }
+            entries.push(entry);
+        }
+        Ok(entries)
+    }
+}
+
+async fn acknowledged(
+    id: Option<String>,
+    pending: Result<PendingRecord>,
+) -> Result<ProducedRecord, RejectedRecord> {
     let written = async {
-        let (delivery, mut shown) = sent?;
-        let receipt = delivery.wait().await?;
-        (shown["partition_id"], shown["offset"]) =
-            (receipt.partition.into(), receipt.offset.into());
-        Ok(shown)
+        let (delivery, record) = pending?;
+        Ok::<_, Refusal>((delivery.wait().await?, record))
     };
-    let refused = |it: Refusal| json!({ "error_code": it.code, "message": it.message });
-    format!("{}\r\n", written.await.unwrap_or_else(refused))
+    match written.await {
+        Ok((receipt, record)) => Ok(ProducedRecord {
+            error_code: id.is_none().then_some(200),
+            id,
+            partition_id: receipt.partition,
+            offset: receipt.offset,
+            ..*record
+        }),
+        Err(refusal) => Err(RejectedRecord {
+            id,
+            error_code: refusal.code,
+            message: refusal.message,
+        }),
+    }
+}
+
+async fn response_line(pending: Result<PendingRecord>) -> String {
+    let response = match acknowledged(None, pending).await {
+        Ok(record) => json!(record),
+        Err(record) => json!(record),
+    };
+    format!("{response}\r\n")
+}
+
+fn parse_streamed(json: &[u8]) -> Result<StreamedRecord> {
+    let record: StreamedRecord = parse(json)?;
+    if record.id.is_some() {
+        let message = "Invalid field `id`: only the entries of records:batch have one";
+        return Err(Refusal::new(422, message));
+    }
+    Ok(record)
 }
 
 struct Writer {
     app: App,
+    cluster_id: String,
     topic: Arc<str>,
-    /// What all answers begin with.
-    head: Value,
-    objects: Objects,
     schemas: Schemas,
-    /// Each with what an answer says about it.
-    chosen: HashMap<(&'static str, Choice), (Encoder, Value)>,
-    _held: Held,
+    /// Each with what a response says about it.
+    chosen: HashMap<EncoderChoice, (Encoder, ProducedData)>,
 }
 
 impl Writer {
-    async fn send(&mut self, new: StreamedRecord) -> Result<(Delivery, Value)> {
-        let (mut shown, mut budget) =
-            (self.head.clone(), Budget::for_records(RECORD_BYTES_MAX / 8));
-        let now = Timestamp::from_millisecond(self.app.clock().wall_ms());
-        let timestamp = new
-            .timestamp
-            .map_or(now, |it| it.parse())
-            .map_err(|it| Refusal::new(400, it))?;
-        shown["timestamp"] = timestamp.to_string().into();
-        let mut record = Record {
-            topic: Arc::clone(&self.topic),
-            partition: new.partition_id,
-            timestamp_ms: Some(timestamp.as_millisecond()),
-            ..Record::default()
-        };
-        for header in new.headers.into_iter().flatten() {
-            let value = Encoder::Binary.encode(&header.value, &mut budget);
-            let value =
-                value.map_err(|reason| Refusal::new(400, format_args!("A header: {reason}")))?;
-            record.headers.push(RecordHeader::new(header.name, value));
+    fn new(app: App, cluster_id: String, topic: String, schemas: Schemas) -> Self {
+        Self {
+            app,
+            cluster_id,
+            topic: topic.into(),
+            schemas,
+            chosen: HashMap::new(),
         }
-        for (side, data, bytes) in [
-            ("key", new.key, &mut record.key),
-            ("value", new.value, &mut record.value),
-        ] {
-            let Some(Data { choice, data }) = data.filter(|it| !it.data.is_null()) else {
-                continue;
-            };
-            let (encoder, mut about) = self.choose(side, choice).await?;
-            let encoded = encoder.encode(&data, &mut budget);
-            *bytes = encoded
-                .map_err(|reason| Refusal::new(400, format_args!("The {side}: {reason}")))?;
-            about["size"] = bytes.as_ref().map(Bytes::len).into();
-            shown[side] = about;
-        }
-        Ok((
-            self.schemas.viewer.producer().await?.send(&record).await?,
-            shown,
-        ))
     }
 
-    async fn choose(&mut self, side: &'static str, choice: Choice) -> Result<(Encoder, Value)> {
-        let key = (side, choice);
-        if let Some(chosen) = self.chosen.get(&key) {
+    /// Sends the next record of a stream. `None` at its end.
+    async fn send_next(&mut self, objects: &mut JsonObjectStream) -> Option<Result<PendingRecord>> {
+        let object = objects.next().await?;
+        let send = async {
+            // For each record, because ACLs may change while a stream is open.
+            authorize_write(&self.schemas.viewer, &self.topic)?;
+            let json = object?;
+            let record = compute(json.len() > INLINE_BYTES_MAX, move || parse_streamed(&json));
+            self.send(record.await?).await
+        };
+        Some(Box::pin(send).await)
+    }
+
+    async fn send(&mut self, new: StreamedRecord) -> Result<PendingRecord> {
+        let timestamp = match &new.timestamp {
+            Some(text) => parse_timestamp(text),
+            None => Timestamp::from_millisecond(self.app.clock().wall_ms())
+                .map_err(|error| error.to_string()),
+        };
+        let timestamp = timestamp.map_err(|reason| Refusal::new(400, reason))?;
+        let mut headers = Vec::new();
+        for header in new.headers.into_iter().flatten() {
+            let value = Encoder::Binary.encode(header.value.as_deref(), &mut Budget::new(0));
+            let value =
+                value.map_err(|reason| Refusal::new(400, format_args!("A header: {reason}")))?;
+            headers.push(RecordHeader::new(header.name, value));
+        }
+        let (key, produced_key) = self.encode(RecordSide::Key, new.key).await?.unzip();
+        let (value, produced_value) = self.encode(RecordSide::Value, new.value).await?.unzip();
+        let record = Record {
+            topic: Arc::clone(&self.topic),
+            partition: new.partition_id,
+            key,
+            value,
+            headers,
+            timestamp_ms: Some(timestamp.as_millisecond()),
+        };
+        let delivery = self.schemas.viewer.producer().await?.send(&record).await?;
+        let produced = ProducedRecord {
+            cluster_id: self.cluster_id.clone(),
+            topic_name: self.topic.to_string(),
+            timestamp: timestamp.to_string(),
+            key: produced_key,
+            value: produced_value,
+            ..ProducedRecord::default()
+        };
+        consume_budget().await;
+        Ok((delivery, Box::new(produced)))
+    }
+
+    /// `None` for a null key or value.
+    async fn encode(
+        &mut self,
+        side: RecordSide,
+        data: Option<Data>,
+    ) -> Result<Option<(Bytes, ProducedData)>> {
+        let Some((choice, json)) = data.and_then(|data| data.split(side)) else {
+            return Ok(None);
+        };
+        let (encoder, mut produced) = self.choose(choice).await?;
+        let encoded = compute(encoder.is_costly(json.get().len()), move || {
+            let mut budget = Budget::for_records(json.get().len().max(RECORD_BYTES_MAX / 8));
+            let encoded = encoder.encode(Some(&json), &mut budget);
+            encoded.map_err(|reason| Refusal::new(400, format_args!("The {side}: {reason}")))
+        });
+        let bytes = encoded.await?.unwrap_or_default();
+        produced.size = bytes.len();
+        Ok(Some((bytes, produced)))
+    }
+
+    async fn choose(&mut self, choice: EncoderChoice) -> Result<(Encoder, ProducedData)> {
+        if let Some(chosen) = self.chosen.get(&choice) {
             return Ok(chosen.clone());
         }
-        let chosen = self.look_up(side, &key.1).await?;
+        let chosen = Box::pin(self.look_up(&choice)).await?;
         if self.chosen.len() >= CHOICES_MAX {
             self.chosen.clear();
         }
-        self.chosen.insert(key, chosen.clone());
+        self.chosen.insert(choice, chosen.clone());
         Ok(chosen)
     }
 
-    async fn look_up(&mut self, side: &str, choice: &Choice) -> Result<(Encoder, Value)> {
-        let embedding = choice.r#type.as_deref().map(Embedding::named).transpose();
-        let embedding = embedding.map_err(|reason| Refusal::new(400, reason))?;
-        if let Some(encoder) = embedding.and_then(Encoder::plain) {
-            return Ok((encoder, json!({ "type": embedding.map(Embedding::name) })));
+    async fn look_up(&self, choice: &EncoderChoice) -> Result<(Encoder, ProducedData)> {
+        let embedding = choice.embedding()?;
+        if let Some(embedding) = embedding
+            && let Some(encoder) = Encoder::plain(embedding)
+        {
+            let produced = ProducedData {
+                r#type: embedding.name(),
+                ..ProducedData::default()
+            };
+            return Ok((encoder, produced));
         }
         let subject = match (&choice.subject, choice.subject_name_strategy.as_deref()) {
             (Some(subject), _) => subject.clone(),
-            (None, None | Some("TOPIC_NAME")) => format!("{}-{side}", self.topic),
+            (None, None | Some("TOPIC_NAME")) => format!("{}-{}", self.topic, choice.side),
             (None, Some(_)) => {
                 return Err(Refusal::new(
                     400,
@@ -217,100 +416,76 @@ impl Writer {
                 ));
             }
         };
+        let schemas = &self.schemas;
         let version = match (choice.schema_id, &choice.schema, embedding) {
-            (Some(id), ..) => json!({ "id": id }),
+            (Some(id), ..) => {
+                json!({ "id": id, "version": schemas.version_of(id, &subject).await? })
+            }
             (None, Some(text), Some(Embedding::Schema(format))) => {
-                self.schemas.register(&subject, format, text).await?
+                schemas.register(&subject, format, text).await?
             }
             (None, Some(_), _) => return Err(Refusal::new(400, "A schema needs its type")),
-            (None, None, _) => {
-                self.schemas
-                    .version(&subject, choice.schema_version)
-                    .await?
-            }
+            (None, None, _) => schemas.version(&subject, choice.schema_version).await?,
         };
-        let encoder = self
-            .schemas
-            .encoder(version["id"].as_i64(), &subject)
-            .await?;
-        let kind = match &encoder {
-            Encoder::Schema(_, schema) => Some(Embedding::Schema(schema.format()).name()),
-            _ => None,
+        let encoder = schemas.encoder(version["id"].as_i64(), &subject).await?;
+        let produced = ProducedData {
+            r#type: match &encoder {
+                Encoder::Schema(_, schema) => Embedding::Schema(schema.format()).name(),
+                _ => "",
+            },
+            schema: Some(ProducedSchema {
+                subject,
+                schema_id: version["id"].as_i64(),
+                schema_version: version["version"].as_i64(),
+            }),
+            size: 0,
         };
-        let about = json!({ "type": kind, "subject": subject, "schema_id": version["id"], "schema_version": version["version"] });
-        Ok((encoder, about))
+        Ok((encoder, produced))
     }
 }
 
-/// Cuts a body into its JSON objects. It looks at each byte once, however the chunks fall.
-struct Objects {
-    /// `None` after its end, or an error.
-    body: Option<BodyDataStream>,
-    buffer: BytesMut,
-    /// How much of the buffer has been looked at, and what is open there.
-    seen: usize,
-    depth: usize,
-    is_in_string: bool,
+impl Data {
+    /// `None` if `data` is null.
+    fn split(self, side: RecordSide) -> Option<(EncoderChoice, Box<RawValue>)> {
+        let choice = EncoderChoice {
+            side,
+            r#type: self.r#type,
+            subject: self.subject,
+            subject_name_strategy: self.subject_name_strategy,
+            schema_id: self.schema_id,
+            schema_version: self.schema_version,
+            schema: self.schema,
+        };
+        Some((choice, self.data?))
+    }
 }
 
-impl Objects {
-    fn new(body: BodyDataStream) -> Self {
-        Self {
-            body: Some(body),
-            buffer: BytesMut::new(),
-            seen: 0,
-            depth: 0,
-            is_in_string: false,
+impl EncoderChoice {
+    /// The format that `type` names. Rejects a field that another would override, as Confluent's proxy does.
+    fn embedding(&self) -> Result<Option<Embedding>> {
+        let embedding = self.r#type.as_deref().map(Embedding::named).transpose();
+        let embedding = embedding.map_err(|reason| Refusal::new(400, reason))?;
+        let is_plain = embedding.and_then(Encoder::plain).is_some();
+        let selectors = [
+            ("type", is_plain),
+            ("schema_id", self.schema_id.is_some()),
+            ("schema_version", self.schema_version.is_some()),
+            ("schema", self.schema.is_some()),
+            ("subject", is_plain && self.subject.is_some()),
+            (
+                "subject_name_strategy",
+                is_plain && self.subject_name_strategy.is_some(),
+            ),
+        ];
+        let mut given = selectors.iter().filter(|(_, is_given)| *is_given);
+        if let (Some((first, _)), Some((second, _))) = (given.next(), given.next()) {
+            let side = self.side;
+            let message = format_args!(
+                "Invalid field `{side}.{second}`: it cannot be used with this `{first}`"
+            );
+            return Err(Refusal::new(422, message));
         }
-    }
-
-    async fn next(&mut self) -> Option<Result<Bytes>> {
-        loop {
-            if let Some(object) = self.cut() {
-                return Some(Ok(object));
-            }
-            let body = self.body.as_mut()?;
-            if self.buffer.len() > RECORD_BYTES_MAX {
-                self.body = None;
-                return Some(Err(Refusal::new(
-                    413,
-                    format_args!("A record has {} MiB at most", RECORD_BYTES_MAX >> 20),
-                )));
-            }
-            let Ok(Some(Ok(chunk))) = timeout(SILENT_MAX, body.next()).await else {
-                self.body = None;
-                let is_cut_off = !self.buffer.trim_ascii().is_empty();
-                return is_cut_off.then(|| {
-                    Err(Refusal::new(
-                        400,
-                        "The body ends within a record, or is no JSON",
-                    ))
-                });
-            };
-            self.buffer.extend_from_slice(&chunk);
-        }
-    }
-
-    fn cut(&mut self) -> Option<Bytes> {
-        while let Some(byte) = self.buffer.get(self.seen) {
-            self.seen += 1;
-            match (byte, self.is_in_string) {
-                (b'\\', true) => self.seen += 1,
-                (b'"', _) => self.is_in_string = !self.is_in_string,
-                (b'{', false) => self.depth += 1,
-                (b'}', false) if self.depth > 1 => self.depth -= 1,
-                (b'}', false) => {
-                    self.depth = 0;
-                    return Some(
-                        self.buffer
-                            .split_to(std::mem::take(&mut self.seen))
-                            .freeze(),
-                    );
-                }
-                _ => {}
-            }
-        }
-        None
+        Ok(embedding)
     }
 }
 
@@ -318,19 +493,47 @@ impl Objects {
 mod tests {
     use super::*;
 
-    #[tokio::test]
-    async fn objects_are_found_however_the_chunks_fall() {
-        let text = r#"{"a":"}\"{"} {"b":{"c":"\\"}}{"d""#;
-        for size in 1..text.len() {
-            let chunks = text.as_bytes().chunks(size).map(Ok::<_, Infallible>);
-            let mut objects =
-                Objects::new(Body::from_stream(stream::iter(chunks)).into_data_stream());
-            for key in ["a", "b"] {
-                let object: Value = parse(&objects.next().await.unwrap().unwrap()).unwrap();
-                assert!(object.get(key).is_some(), "chunks of {size}");
-            }
-            assert_eq!(objects.next().await.unwrap().unwrap_err().code, 400);
-            assert!(objects.next().await.is_none());
+    #[test]
+    fn unknown_and_conflicting_fields_are_rejected_by_name() {
+        let check = |json: &str| {
+            let data = parse_streamed(json.as_bytes())?.value.unwrap();
+            data.split(RecordSide::Value).unwrap().0.embedding()
+        };
+        for (json, field) in [
+            (r#"{"records": [{"value": 1}]}"#, "`records`"),
+            (r#"{"value": {"age": 25}}"#, "`value.age`"),
+            (
+                r#"{"headers": [{"name": "a", "data": ""}]}"#,
+                "`headers[0].data`",
+            ),
+            (r#"{"id": "a"}"#, "`id`"),
+            (
+                r#"{"value": {"type": "JSON", "schema_id": 1, "data": 1}}"#,
+                "`value.schema_id`",
+            ),
+            (
+                r#"{"value": {"schema_id": 1, "schema_version": 1, "data": 1}}"#,
+                "`value.schema_version`",
+            ),
+        ] {
+            let refusal = check(json).unwrap_err();
+            assert_eq!(refusal.code, 422);
+            assert!(refusal.message.contains(field), "{refusal:?}");
         }
+        let quoted = r#"{"partition_id": "0", "timestamp": 1, "value": {"schema_id": "1", "subject": "s", "data": 1}}"#;
+        assert_eq!(check(quoted).unwrap(), None);
+    }
+
+    #[test]
+    fn a_batch_needs_entries_with_distinct_ids() {
+        let entries = |list: &str| {
+            let body = format!(r#"{{"entries": [{list}]}}"#);
+            parse::<ProduceBatchRequest>(body.as_bytes())?.entries()
+        };
+        let too_many = "{},".repeat(IN_FLIGHT_MAX) + "{}";
+        for list in ["", "{}", r#"{"id": "a"}, {"id": "a"}"#, &too_many] {
+            assert_eq!(entries(list).unwrap_err().code, 42208);
+        }
+        assert_eq!(entries(r#"{"id": "a"}, {"id": "b"}"#).unwrap().len(), 2);
     }
 }
