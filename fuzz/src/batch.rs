@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use protocol::records::{
-    Batch, BatchBuilder, Compression, Record, RecordShape, Rules, TimestampType, TopicCompression,
-    crc32c, split_batches, validate_for_append, verify_crc,
+    Batch, BatchBuilder, Compression, CompressionLevels, Record, RecordShape, Rules, TimestampType,
+    TopicCompression, crc32c, split_batches, validate_for_append, verify_crc,
 };
 
 const LIMIT_BYTES: usize = 1 << 20;
@@ -123,6 +123,7 @@ fn rules(compression: TopicCompression) -> Rules {
         timestamp_before_max_ms: i64::MAX,
         timestamp_after_max_ms: i64::MAX,
         compression,
+        compression_levels: CompressionLevels::DEFAULT,
         is_zstd_allowed: true,
         checks_compressed: true,
         record_bytes_max: usize::MAX,

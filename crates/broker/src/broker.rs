@@ -386,6 +386,7 @@ fn close(state: &BrokerState, background: Option<&Background>) {
     threads.extend(state.workers.stop());
     threads.extend(state.client_workers.stop());
     threads.extend(state.lister.stop());
+    threads.extend(state.compressors.stop());
     threads.extend(state.schema_host.thread.stop());
     threads.extend(state.validator.threads.stop());
     threads.extend(state.subscriptions.reader.stop());

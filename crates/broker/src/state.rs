@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use arc_swap::Guard;
@@ -50,6 +50,8 @@ use crate::validation::Validator;
 /// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
 const WORKER_THREADS_PER_DISK: usize = 4;
 const WORKER_THREADS_MAX: usize = 64;
+/// As many as Kafka has request handlers by default, which compress there.
+const COMPRESSOR_THREADS_MAX: usize = 8;
 /// How many jobs may wait for them: one for each of 50,000 consumers that find the page cache empty after a reboot.
 const WORKER_JOBS_MAX: usize = 65_536;
 
@@ -119,6 +121,10 @@ pub(crate) struct BrokerState {
     pub(crate) peers: Peers,
     pub(crate) schema_host: SchemaHost,
     pub(crate) validator: Validator,
+    /// Recompress produced batches for topics with a custom compression level.
+    pub(crate) compressors: Workers,
+    /// Set once such a topic exists. Until then Produce does not look for one.
+    pub(crate) has_custom_compression_level: AtomicBool,
     pub(crate) lease: Arc<Lease>,
     pub(crate) images: Arc<Images>,
     /// One thread at a time acts on what the cluster decided.
@@ -175,6 +181,8 @@ impl BrokerState {
             ),
             schema_host: SchemaHost::default(),
             validator: Validator::default(),
+            compressors: Workers::new("compressor", COMPRESSOR_THREADS_MAX, WORKER_JOBS_MAX),
+            has_custom_compression_level: AtomicBool::new(false),
             lease,
             images,
             workers,

@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 use protocol::records::{
-    Batch, BatchError, BatchHeader, Compression, ControlRecord, EndTxnMarker, Outcome, Record,
-    TimestampType, recompress, split_batches,
+    Batch, BatchError, BatchHeader, Compression, CompressionLevels, ControlRecord, EndTxnMarker,
+    Outcome, Record, TimestampType, recompress, split_batches,
 };
 use types::{LeaderEpoch, ProducerEpoch, ProducerId};
 
@@ -151,7 +151,7 @@ fn every_codec_can_be_recompressed_with_every_other() {
     let from_all = golden().into_iter().filter(|g| g.name.ends_with("-mixed"));
     for Golden { name, batch, .. } in from_all {
         for to in Compression::ALL {
-            let changed = recompress(&batch, to, LIMIT).unwrap();
+            let changed = recompress(&batch, to, CompressionLevels::DEFAULT, LIMIT).unwrap();
             changed.check_crc().unwrap();
             assert_eq!(changed.header.compression(), Ok(to));
             assert_eq!(Batch::parse(&changed.bytes).unwrap(), changed);

@@ -1,5 +1,7 @@
 //! The settings of one log, typed, with the unit in each name.
 
+use protocol::records::CompressionLevels;
+
 /// The part of a topic's configuration that storage uses. `None` means "no limit" (Kafka's -1 or `Long.MAX_VALUE`).
 #[derive(Debug, Clone, PartialEq)]
 pub struct LogConfig {
@@ -30,6 +32,8 @@ pub struct LogConfig {
     pub max_compaction_lag_ms: i64,
     /// `delete.retention.ms`: tombstones stay this long after the first compaction they take part in.
     pub delete_retention_ms: i64,
+    /// `compression.*.level`: the levels at which compaction compresses the batches that it rewrites.
+    pub compression_levels: CompressionLevels,
     /// `file.delete.delay.ms`: time between renaming a file to `.deleted` and removing it.
     pub file_delete_delay_ms: i64,
     /// `producer.id.expiration.ms`: a producer that has been silent for this long is forgotten.
@@ -57,6 +61,7 @@ impl Default for LogConfig {
             min_compaction_lag_ms: 0,
             max_compaction_lag_ms: i64::MAX,
             delete_retention_ms: 24 * 3_600_000,
+            compression_levels: CompressionLevels::DEFAULT,
             file_delete_delay_ms: 60_000,
             producer_id_expiration_ms: 24 * 3_600_000,
             verify_reads: true,

@@ -3,10 +3,11 @@
 //! Everything happens in the connection's task. The answer is ready at once, except with `acks=all` when
 //! other in-sync replicas have to write first, and for durable topics, which have to be synced. The first records of a
 //! transaction wait for its coordinator before they are appended, and those with a schema that this broker has not seen yet
-//! for the schema registry.
+//! for the schema registry. Batches for a topic with a custom compression level wait for their [`recompression`].
 
 mod failure;
 mod naming;
+mod recompression;
 mod tickets;
 mod verdicts;
 mod wait;
@@ -28,6 +29,7 @@ use super::view::is_internal;
 use crate::partition::{Appended, Partition};
 use failure::Failure;
 use naming::topic_ref;
+use recompression::RecompressedBatches;
 use tickets::Tickets;
 use verdicts::Verdicts;
 use wait::Unfinished;
@@ -40,22 +42,37 @@ const FIRST_VERSION_WITH_ZSTD: i16 = 7;
 pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
     match ctx.state.validator.is_needed() {
         true => verdicts::get(ctx, request, |ctx, request, verdicts| {
-            admit(ctx, request, Some(verdicts))
+            recompress(ctx, request, Some(verdicts))
         }),
-        false => admit(ctx, request, None),
+        false => recompress(ctx, request, None),
     }
 }
 
-fn admit(ctx: &Ctx<'_>, request: ProduceRequest, verdicts: Option<Verdicts>) -> Reply {
+fn recompress(ctx: &Ctx<'_>, request: ProduceRequest, verdicts: Option<Verdicts>) -> Reply {
+    let is_zstd_allowed = ctx.version() >= FIRST_VERSION_WITH_ZSTD;
+    recompression::recompress(
+        ctx,
+        request,
+        is_zstd_allowed,
+        |ctx, request, recompressed| admit(ctx, request, verdicts, recompressed),
+    )
+}
+
+fn admit(
+    ctx: &Ctx<'_>,
+    request: ProduceRequest,
+    verdicts: Option<Verdicts>,
+    recompressed: RecompressedBatches,
+) -> Reply {
     let Some(id) = request.transactional_id.clone() else {
-        return append(ctx, request, None, verdicts);
+        return append(ctx, request, None, verdicts, recompressed);
     };
     if ctx.may(Operation::Write, ResourceKind::TransactionalId, &id) {
         return tickets::get(ctx, id, request, |ctx, request, tickets| {
-            append(ctx, request, Some(tickets), verdicts)
+            append(ctx, request, Some(tickets), verdicts, recompressed)
         });
     }
-    append(ctx, request, None, verdicts)
+    append(ctx, request, None, verdicts, recompressed)
 }
 
 /// Without tickets no batch may be part of a transaction. Without verdicts no topic of this broker validates schemas.
@@ -64,6 +81,7 @@ fn append(
     request: ProduceRequest,
     tickets: Option<&Tickets>,
     verdicts: Option<Verdicts>,
+    recompressed: RecompressedBatches,
 ) -> Reply {
     let image = ctx.image();
     let mut produce = Produce {
@@ -71,6 +89,7 @@ fn append(
         acks: request.acks,
         tickets,
         verdicts,
+        recompressed,
         is_id_refused: request.transactional_id.is_some()
             && tickets.is_none()
             && tickets::are_needed(&request),
@@ -110,6 +129,7 @@ struct Produce<'a> {
     acks: i16,
     tickets: Option<&'a Tickets>,
     verdicts: Option<Verdicts>,
+    recompressed: RecompressedBatches,
     /// It has records of a transaction whose id the client may not use. As in Kafka, no topic is looked at then.
     is_id_refused: bool,
     now_ms: TimestampMs,
@@ -175,13 +195,11 @@ impl Produce<'_> {
         let is_zstd_allowed = self.ctx.version() >= FIRST_VERSION_WITH_ZSTD;
         let ticket = self.tickets.map(|it| it.of(&partition)).transpose();
         let ticket = ticket.map_err(|why| failure::of_unadmitted(why, self.ctx.version()))?;
-        let appended = partition.append(
-            ticket,
-            &records,
-            self.acks == -1,
-            is_zstd_allowed,
-            self.now_ms,
-        );
+        let needs_all = self.acks == -1;
+        let appended = match self.recompressed.remove(&place) {
+            Some(validated) => partition.append_validated(ticket, validated, needs_all),
+            None => partition.append(ticket, &records, needs_all, is_zstd_allowed, self.now_ms),
+        };
         partition.traffic().on_produce();
         let failure = match appended {
             Ok(appended) => return Ok((partition, appended)),

@@ -12,6 +12,7 @@
 
 use std::cell::LazyCell;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::{Layers, Value};
@@ -369,6 +370,10 @@ impl BrokerState {
         let settings = TopicSettings::new(config, &of_broker);
         if settings.validates_schemas() {
             self.validator.on_validating_topic();
+        }
+        if settings.compresses_at_custom_level() {
+            self.has_custom_compression_level
+                .store(true, Ordering::Release);
         }
         Arc::new(settings)
     }

@@ -85,8 +85,21 @@ impl Partition {
         now_ms: TimestampMs,
     ) -> Result<Appended, AppendFailure> {
         let rules = self.settings.load().rules(is_zstd_allowed, now_ms);
-        let validated = validate_for_append(records, &rules)
-            .map_err(|invalid| self.refuse(needs_all, AppendFailure::Invalid(invalid)))?;
+        self.append_validated(ticket, validate_for_append(records, &rules), needs_all)
+    }
+
+    /// As [`Partition::append`], with the result of a validation that has run elsewhere.
+    ///
+    /// # Errors
+    /// See [`AppendFailure`]; nothing was appended.
+    pub(crate) fn append_validated(
+        &self,
+        ticket: Option<Ticket>,
+        validated: Result<Validated, Invalid>,
+        needs_all: bool,
+    ) -> Result<Appended, AppendFailure> {
+        let validated =
+            validated.map_err(|invalid| self.refuse(needs_all, AppendFailure::Invalid(invalid)))?;
         let ticket = match (validated.batch.header.is_transactional(), ticket) {
             (false, _) => Ticket::UNASKED,
             (true, Some(ticket)) => ticket,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use config::topic::{CompressionType, TimestampType, TopicConfig};
-use protocol::records::{self, Compression, Rules, TopicCompression};
+use protocol::records::{self, Compression, CompressionLevels, Rules, TopicCompression};
 use storage::LogConfig;
 use types::TimestampMs;
 
@@ -63,6 +63,12 @@ impl TopicSettings {
         self.config.key_validation.is_some() || self.config.value_validation.is_some()
     }
 
+    /// Whether produced batches may be compressed at other levels than the defaults, which can take a second for
+    /// each megabyte.
+    pub(crate) fn compresses_at_custom_level(&self) -> bool {
+        self.rules.compression_levels != CompressionLevels::DEFAULT
+    }
+
     /// Whether old records may be deleted at all, which a topic that is only compacted refuses.
     pub(crate) fn may_delete_records(&self) -> bool {
         self.config.cleanup_delete || !self.config.cleanup_compact
@@ -84,6 +90,7 @@ fn log_config(config: &TopicConfig, producer_id_expiration: Duration) -> LogConf
         min_compaction_lag_ms: config.min_compaction_lag_ms,
         max_compaction_lag_ms: config.max_compaction_lag_ms,
         delete_retention_ms: config.delete_retention_ms,
+        compression_levels: compression_levels(config),
         file_delete_delay_ms: config.file_delete_delay_ms,
         producer_id_expiration_ms: i64::try_from(producer_id_expiration.as_millis())
             .unwrap_or(i64::MAX),
@@ -110,11 +117,23 @@ fn rules(config: &TopicConfig, checks_compressed: bool) -> Rules {
             CompressionType::Lz4 => TopicCompression::Fixed(Compression::Lz4),
             CompressionType::Zstd => TopicCompression::Fixed(Compression::Zstd),
         },
+        compression_levels: match config.compression_type {
+            CompressionType::Producer => CompressionLevels::DEFAULT,
+            _ => compression_levels(config),
+        },
         is_zstd_allowed: true,
         checks_compressed,
         record_bytes_max: usize::try_from(config.max_decompressed_message_bytes).unwrap_or(0),
         decompressed_bytes_max: DECOMPRESSED_BYTES_MAX,
         now_ms: 0,
+    }
+}
+
+fn compression_levels(config: &TopicConfig) -> CompressionLevels {
+    CompressionLevels {
+        gzip: config.compression_gzip_level,
+        lz4: config.compression_lz4_level,
+        zstd: config.compression_zstd_level,
     }
 }
 

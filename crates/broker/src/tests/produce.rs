@@ -47,6 +47,45 @@ async fn what_is_produced_is_read_back_in_every_version_and_codec() {
 }
 
 #[tokio::test]
+async fn a_forced_codec_compresses_at_the_level_of_the_topic() {
+    let broker = TestBroker::start().await;
+    let numbers = (0..5000_u64).map(|i| (i * i % 1009).to_string());
+    let value = numbers.collect::<Vec<_>>().join(" or ");
+    for (codec, levels) in [
+        ("gzip", ["1", "9"]),
+        ("lz4", ["9", "17"]),
+        ("zstd", ["-5", "9"]),
+    ] {
+        let mut sizes = Vec::new();
+        for level in levels {
+            let (topic, key) = (
+                format!("{codec}{level}"),
+                format!("compression.{codec}.level"),
+            );
+            broker.create_topic(&topic, 1).await;
+            broker
+                .set_topic_config(&topic, "compression.type", codec)
+                .await;
+            broker.set_topic_config(&topic, &key, level).await;
+            let client = broker.client().await;
+            // Version 3 may not carry zstd, but the broker may store it.
+            let answer = client.produce_at(3, &topic, -1, batch(&[&value])).await;
+            assert_code(answer.error_code, ErrorCode::None);
+            let partition = broker.state.partitions.get_by_name(&topic, 0);
+            let reader = partition.expect("a replica").log().lock().reader();
+            sizes.push(
+                reader
+                    .read(0, 1 << 20, 1, true)
+                    .expect("readable")
+                    .bytes
+                    .len(),
+            );
+        }
+        assert!(sizes[1] < sizes[0], "{codec}: {sizes:?}");
+    }
+}
+
+#[tokio::test]
 async fn one_replica_is_enough_for_a_minimum_of_two() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;

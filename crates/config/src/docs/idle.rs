@@ -20,7 +20,6 @@ const FOR_CLIENTS: &str =
 const JAVA_TLS: &str = "No effect: it is for Java's TLS, and this one is rustls.";
 const CLASSES: &str = "No effect: classes cannot be loaded.";
 const ASSIGNED: &str = "No effect: a group is assigned where its other requests are decided.";
-const LEVELS: &str = "No effect: every codec works at its usual level.";
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static BROKER: &[(&str, &str)] = &[
@@ -29,9 +28,6 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("alter.log.dirs.replication.quota.", "No effect: replicas are not moved between a broker's directories."),
     ("background.threads", THREADS),
     ("client.quota.callback.class", CLASSES),
-    ("compression.gzip.level", LEVELS),
-    ("compression.lz4.level", LEVELS),
-    ("compression.zstd.level", LEVELS),
     ("controller.performance.", "No effect: slow decisions are not logged one by one."),
     ("controller.quorum.append.linger.ms", CONTROLLERS),
     ("controller.quorum.election.backoff.max.ms", CONTROLLERS),
@@ -114,9 +110,6 @@ pub(super) static BROKER: &[(&str, &str)] = &[
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static TOPIC: &[(&str, &str)] = &[
-    ("compression.gzip.level", LEVELS),
-    ("compression.lz4.level", LEVELS),
-    ("compression.zstd.level", LEVELS),
     ("errors.deadletterqueue.", SHARE),
     ("local.retention.", TIERED),
     ("preallocate", "No effect: segments take space as they grow."),

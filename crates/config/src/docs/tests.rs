@@ -170,6 +170,9 @@ fn negative_numbers_pass_without_a_warning_only_if_they_have_a_meaning() {
         // -1 means "no limit".
         "log.retention.bytes",
         "queued.max.request.bytes",
+        // -1 is zlib's default, and zstd's fastest levels are negative.
+        "compression.gzip.level",
+        "compression.zstd.level",
         // -1 means the operating system's choice.
         "socket.send.buffer.bytes",
     ];

@@ -3,7 +3,10 @@
 #[rustfmt::skip] // One key, one line.
 pub(super) static KEYS: &[(&str, &str)] = &[
     ("cleanup.policy", "What happens to old data: 'delete' removes whole segments by time and size, 'compact' keeps the last record of each key. Both may be listed."),
+    ("compression.gzip.level", "The gzip level at which the broker compresses: when compression.type replaces a producer's codec, and in compaction. -1 is zlib's default, 6."),
+    ("compression.lz4.level", "As compression.gzip.level, for lz4. As in Kafka, 9 selects the fast compressor and every other level LZ4 HC."),
     ("compression.type", "The codec batches are stored in. 'producer' keeps what the producer chose, which costs the broker nothing."),
+    ("compression.zstd.level", "As compression.gzip.level, for zstd."),
     ("confluent.key.schema.validation", "As confluent.value.schema.validation, for keys."),
     ("confluent.key.subject.name.strategy", "As confluent.value.subject.name.strategy, for keys."),
     ("confluent.schema.validation.context.name", "The context of the schema registry in which the ids of validated records are looked up."),

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs};
 
 use super::batch::Batch;
-use super::compression::{self, Compression};
+use super::compression::{self, Compression, CompressionLevels};
 use super::crc;
 use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, NO_TIMESTAMP, TimestampType};
 use super::record::RecordHeader;
@@ -213,13 +213,18 @@ impl BatchBuilder {
     }
 
     /// Compresses the records, and sets the counts and the checksum.
-    pub fn build(mut self) -> Result<Batch, BuildError> {
+    pub fn build(self) -> Result<Batch, BuildError> {
+        self.build_at(CompressionLevels::DEFAULT)
+    }
+
+    /// As [`build`](Self::build), at the level that `levels` has for the batch's codec.
+    pub fn build_at(mut self, levels: CompressionLevels) -> Result<Batch, BuildError> {
         if self.is_empty() {
             return Err(BuildError::Empty);
         }
         if self.compression != Compression::None {
             let records = &self.buffer[HEADER_LEN..];
-            let compressed = compress(self.compression, records)?;
+            let compressed = compress(self.compression, levels, records)?;
             self.buffer.truncate(HEADER_LEN);
             self.buffer.extend_from_slice(&compressed);
         }
@@ -269,8 +274,12 @@ impl BatchBuilder {
 }
 
 /// Compresses the records. The error names the codec.
-pub(super) fn compress(compression: Compression, records: &[u8]) -> Result<Vec<u8>, BuildError> {
-    compression::compress(compression, records).map_err(|source| BuildError::Compress {
+pub(super) fn compress(
+    compression: Compression,
+    levels: CompressionLevels,
+    records: &[u8],
+) -> Result<Vec<u8>, BuildError> {
+    compression::compress_at(compression, levels, records).map_err(|source| BuildError::Compress {
         compression,
         source,
     })

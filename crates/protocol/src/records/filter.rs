@@ -15,7 +15,7 @@ use types::{Offset, TimestampMs};
 
 use super::batch::Batch;
 use super::builder::{self, BuildError};
-use super::compression::{self, Compression};
+use super::compression::{self, Compression, CompressionLevels};
 use super::crc;
 use super::error::BatchError;
 use super::fault::Fault;
@@ -48,6 +48,7 @@ pub struct Selected {
 #[derive(Debug)]
 pub struct RecordFilter {
     limit_bytes: usize,
+    levels: CompressionLevels,
     /// The decompressed records of the last batch.
     records: Bytes,
     kept: Vec<Kept>,
@@ -71,10 +72,17 @@ impl RecordFilter {
     pub fn new(limit_bytes: usize) -> Self {
         Self {
             limit_bytes,
+            levels: CompressionLevels::DEFAULT,
             records: Bytes::new(),
             kept: Vec::new(),
             output: Vec::new(),
         }
+    }
+
+    /// Compresses rewritten batches at these levels instead of the default ones.
+    #[must_use]
+    pub fn with_levels(self, levels: CompressionLevels) -> Self {
+        Self { levels, ..self }
     }
 
     /// Passes each record of a batch to `see`, until that returns `Break`.
@@ -136,7 +144,7 @@ impl RecordFilter {
         self.put_records(&batch.header, &header)?;
         let codec = header.compression()?;
         if codec != Compression::None {
-            let compressed = builder::compress(codec, &self.output[HEADER_LEN..])?;
+            let compressed = builder::compress(codec, self.levels, &self.output[HEADER_LEN..])?;
             self.output.truncate(HEADER_LEN);
             self.output.extend_from_slice(&compressed);
         }

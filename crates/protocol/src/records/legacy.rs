@@ -19,7 +19,7 @@ use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::batch::Batch;
 use super::builder::BatchBuilder;
-use super::compression::{self, Compression};
+use super::compression::{self, Compression, CompressionLevels};
 use super::crc::low_half;
 use super::error::BatchError;
 use super::header::{LOG_OVERHEAD, NO_TIMESTAMP, TimestampType};
@@ -54,6 +54,7 @@ pub fn size_of_first(bytes: &[u8]) -> Result<usize, BatchError> {
 pub fn upgrade_message(
     bytes: &Bytes,
     leader_epoch: LeaderEpoch,
+    levels: CompressionLevels,
     limit_bytes: usize,
 ) -> Result<Batch, BatchError> {
     let outer = Message::take(&mut bytes.clone(), 0)?;
@@ -69,7 +70,7 @@ pub fn upgrade_message(
     } else {
         unwrap(&outer, compression, limit_bytes, &mut builder)?;
     }
-    let built = builder.build();
+    let built = builder.build_at(levels);
     built.map_err(|_too_large| fault(0, "does not fit into a batch"))
 }
 
@@ -85,7 +86,12 @@ pub fn upgrade_set(set: Bytes, limit_bytes: usize) -> Result<Bytes, BatchError> 
     let mut upgraded = set[..at].to_vec();
     while is_legacy(&set[at..]) {
         let rest = set.slice(at..);
-        match upgrade_message(&rest, LeaderEpoch::NONE, limit_bytes) {
+        match upgrade_message(
+            &rest,
+            LeaderEpoch::NONE,
+            CompressionLevels::DEFAULT,
+            limit_bytes,
+        ) {
             Ok(batch) => upgraded.extend_from_slice(&batch.bytes),
             Err(BatchError::Incomplete { .. }) => break,
             Err(error) if upgraded.is_empty() => return Err(error),

@@ -36,7 +36,7 @@ mod walk;
 
 pub use batch::{Batch, Batches, split_batches};
 pub use builder::{BatchBuilder, BuildError};
-pub use compression::Compression;
+pub use compression::{Compression, CompressionLevels};
 pub use control::{ControlRecord, EndTxnMarker, Marker, Outcome};
 pub use crc::{crc32c, verify_crc};
 pub use error::BatchError;

@@ -6,7 +6,7 @@ use types::{LeaderEpoch, ProducerIdAndEpoch, TimestampMs};
 
 use super::batch::Batch;
 use super::builder::{self, BuildError};
-use super::compression::{self, Compression};
+use super::compression::{self, Compression, CompressionLevels};
 use super::crc;
 use super::error::BatchError;
 use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, TimestampType};
@@ -71,34 +71,37 @@ pub(super) fn with_max_timestamp(batch: &Batch, max_timestamp: TimestampMs) -> B
 /// Renumbers the records' offsets from 0 and changes nothing else. The records must be valid.
 pub(super) fn with_counted_offsets(
     batch: &Batch,
+    levels: CompressionLevels,
     limit_bytes: usize,
 ) -> Result<Batch, RecompressError> {
     let compression = batch.header.compression()?;
     let records = compression::decompress(compression, &batch.payload(), limit_bytes)?;
     let counted = scan::counted(&records, batch.header.record_count)?;
-    sealed(batch.header, compression, counted.into())
+    sealed(batch.header, compression, levels, counted.into())
 }
 
 /// Compresses the records with another codec. The records themselves are not checked.
 pub fn recompress(
     batch: &Batch,
     compression: Compression,
+    levels: CompressionLevels,
     limit_bytes: usize,
 ) -> Result<Batch, RecompressError> {
     let from = batch.header.compression()?;
     let records = compression::decompress(from, &batch.payload(), limit_bytes)?;
-    sealed(batch.header, compression, records)
+    sealed(batch.header, compression, levels, records)
 }
 
 /// Builds a batch from a header and uncompressed records.
 fn sealed(
     mut header: BatchHeader,
     compression: Compression,
+    levels: CompressionLevels,
     records: Bytes,
 ) -> Result<Batch, RecompressError> {
     let payload = match compression {
         Compression::None => records,
-        _ => Bytes::from(builder::compress(compression, &records)?),
+        _ => Bytes::from(builder::compress(compression, levels, &records)?),
     };
     header.set_compression(compression);
     header.batch_length = i32::try_from(HEADER_LEN - LOG_OVERHEAD + payload.len())

@@ -58,7 +58,7 @@ fn read_all(batch: &Batch) -> bool {
     let _control = batch.control_record();
     let _found = batch.first_record_at_or_after(3, LIMIT);
     let _latest = batch.record_with_max_timestamp(LIMIT);
-    let _other = recompress(batch, Compression::Lz4, LIMIT);
+    let _other = recompress(batch, Compression::Lz4, CompressionLevels::DEFAULT, LIMIT);
     batch
         .records(LIMIT)
         .is_ok_and(|mut records| records.all(|record| record.is_ok()))

@@ -2,6 +2,7 @@
 
 use config::server::ServerConfig;
 use metadata::ResourceKind;
+use protocol::records::CompressionLevels;
 
 use super::findings::Findings;
 use super::state::State;
@@ -28,6 +29,25 @@ pub(super) fn of_topic<'a>(
     found
         .or_else(|| config.properties.get(broker_key))
         .map(str::trim)
+}
+
+/// The levels that are set for the topic or for the whole cluster. Those of a single broker do not count, because each
+/// broker converts its own replica, and the replicas have to stay identical.
+pub(super) fn compression_levels(state: &State, topic: &str) -> CompressionLevels {
+    let level = |key: &str, default| {
+        let resources = [(ResourceKind::Topic, topic), (ResourceKind::Broker, "")];
+        let text = resources
+            .into_iter()
+            .find_map(|(kind, name)| state.configs.get(&(kind.to_wire(), name.into()))?.get(key));
+        text.and_then(|text| text.trim().parse().ok())
+            .unwrap_or(default)
+    };
+    let defaults = CompressionLevels::DEFAULT;
+    CompressionLevels {
+        gzip: level("compression.gzip.level", defaults.gzip),
+        lz4: level("compression.lz4.level", defaults.lz4),
+        zstd: level("compression.zstd.level", defaults.zstd),
+    }
 }
 
 /// Raudal takes certificates and logins from the file alone. An older truststore there would let in who Kafka had

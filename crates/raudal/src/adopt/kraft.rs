@@ -6,7 +6,7 @@ use std::path::Path;
 
 use protocol::Message;
 use protocol::data::kraft_voters::VotersRecord;
-use protocol::records::{Batch, ControlRecord};
+use protocol::records::{Batch, CompressionLevels, ControlRecord};
 use protocol::wire::Reader;
 use rustix::time::{ClockId, clock_gettime};
 use storage::LogDeps;
@@ -80,7 +80,14 @@ fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataL
     };
     // No damage is cut away here: the records after it may deny access, or be all that is known of a topic.
     let whole = Ending::Clean { broker_epoch: None };
-    let surveyed = survey_log(&deps.disk, path, whole, 0, &mut replay);
+    let surveyed = survey_log(
+        &deps.disk,
+        path,
+        whole,
+        0,
+        CompressionLevels::DEFAULT,
+        &mut replay,
+    );
     surveyed.map_err(|error| format!("{error}; start Kafka, let it recover, and stop it"))?;
     replayed.map_err(within)?;
     Ok(log)

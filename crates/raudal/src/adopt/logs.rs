@@ -147,7 +147,15 @@ impl Surveyor<'_> {
                 coordinators.read(&name.topic, &found.batch);
             };
             let durable = kafka.recovery_points.get(&name).copied().unwrap_or(0);
-            match survey_log(&self.deps.disk, &path, kafka.ending, durable, &mut read) {
+            let levels = dynamic::compression_levels(&self.metadata.state, &name.topic);
+            match survey_log(
+                &self.deps.disk,
+                &path,
+                kafka.ending,
+                durable,
+                levels,
+                &mut read,
+            ) {
                 Ok(log) => {
                     self.judge_log(&kafka, &name, &log, &mut findings);
                     self.judge_retention(&name, &log, largest_ms, &mut findings);

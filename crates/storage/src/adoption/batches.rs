@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{
-    Batch, BatchError, LOG_OVERHEAD, is_legacy, size_of_first, upgrade_message,
+    Batch, BatchError, CompressionLevels, LOG_OVERHEAD, is_legacy, size_of_first, upgrade_message,
 };
 use types::{LeaderEpoch, Offset};
 
@@ -46,6 +46,8 @@ pub struct BatchFile {
     window: Bytes,
     /// Old messages have no leader epoch, and replicas compare their logs by it. They get that of the batch before them.
     pub(super) epoch: LeaderEpoch,
+    /// The levels at which converted messages are compressed.
+    pub(super) levels: CompressionLevels,
 }
 
 impl BatchFile {
@@ -62,6 +64,7 @@ impl BatchFile {
             position: 0,
             window: Bytes::new(),
             epoch: LeaderEpoch(0),
+            levels: CompressionLevels::DEFAULT,
         })
     }
 
@@ -85,7 +88,7 @@ impl BatchFile {
         self.fill(size)?;
         let is_old = is_legacy(&self.window);
         let batch = match is_old {
-            true => upgrade_message(&self.window, self.epoch, WRAPPER_BYTES_MAX),
+            true => upgrade_message(&self.window, self.epoch, self.levels, WRAPPER_BYTES_MAX),
             false => Batch::parse(&self.window).and_then(|it| it.check_crc().map(|()| it)),
         };
         let batch = batch.map_err(Stop::Damage)?;

@@ -63,6 +63,7 @@ fn write_parts(
     let failed = |error| Error::io(&path, error);
     let mut old = BatchFile::open(disk, &path)?;
     old.epoch = segment.epoch_before;
+    old.levels = segment.levels;
     let mut begin = |base| {
         bases.push(base);
         Part::begin(disk, &unfinished(dir, base)).map_err(failed)

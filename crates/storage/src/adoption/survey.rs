@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use protocol::records::BatchHeader;
+use protocol::records::{BatchHeader, CompressionLevels};
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
 
 use super::batches::{BatchFile, FoundBatch, Stop};
@@ -39,6 +39,8 @@ pub(super) struct SegmentSurvey {
     pub(super) modified_ms: TimestampMs,
     /// The latest leader epoch in the segments before it.
     pub(super) epoch_before: LeaderEpoch,
+    /// The levels that `upgraded_bytes` was computed with, and that the conversion has to use.
+    pub(super) levels: CompressionLevels,
     /// Where its last batch ends in the file.
     pub(super) whole_bytes: u64,
     /// The size of its batches in format v2.
@@ -63,6 +65,7 @@ impl LogSurvey {
 }
 
 /// Reads the log in that folder, and gives `act` each batch. Records below `recovery_point` were durable when Kafka ended.
+/// Compressed messages of the old formats are converted at `levels`.
 ///
 /// # Errors
 /// The disk's; [`Error::Corrupt`] for damage that the way in which Kafka has ended does not explain; [`Error::Refused`] if
@@ -72,6 +75,7 @@ pub fn survey_log(
     path: &Path,
     ending: Ending,
     recovery_point: Offset,
+    levels: CompressionLevels,
     act: &mut dyn FnMut(&FoundBatch),
 ) -> Result<LogSurvey, Error> {
     let entries = disk.list(path).map_err(|e| Error::io(path, e))?;
@@ -97,10 +101,12 @@ pub fn survey_log(
         let next_base = segments.get(i + 1).map(|(base, _)| *base);
         let mut file = BatchFile::open(&**disk, &path.join(&entry.name))?;
         file.epoch = epoch;
+        file.levels = levels;
         let mut segment = SegmentSurvey {
             base_offset: *base_offset,
             modified_ms: entry.modified_ms,
             epoch_before: epoch,
+            levels,
             whole_bytes: 0,
             upgraded_bytes: 0,
             has_old: false,

@@ -3,7 +3,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::records::{BatchBuilder, Compression};
+use protocol::records::{BatchBuilder, Compression, CompressionLevels};
 use types::{LeaderEpoch, ManualClock, Offset, TopicPartition};
 
 use super::*;
@@ -59,7 +59,15 @@ fn survey(disk: &FaultDisk, crash: Ending) -> Result<(KafkaDir, LogSurvey, Vec<B
     let durable = dir.recovery_points.values().next().copied().unwrap_or(0);
     let mut batches = Vec::new();
     let mut keep = |found: &FoundBatch| batches.push(found.batch.bytes.clone());
-    let log = survey_log(&disk, Path::new(LOG), dir.ending, durable, &mut keep)?;
+    let levels = CompressionLevels::DEFAULT;
+    let log = survey_log(
+        &disk,
+        Path::new(LOG),
+        dir.ending,
+        durable,
+        levels,
+        &mut keep,
+    )?;
     Ok((dir, log, batches))
 }
 

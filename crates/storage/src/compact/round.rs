@@ -36,7 +36,8 @@ pub(super) fn run(
         log,
         view,
         io_buffer_bytes: options.io_buffer_bytes.max(IO_BUFFER_BYTES_MIN),
-        filter: RecordFilter::new(options.decompressed_bytes_max),
+        filter: RecordFilter::new(options.decompressed_bytes_max)
+            .with_levels(view.config.compression_levels),
         outcomes: Outcomes::new(log),
         report: CleanReport {
             first_dirty_offset: view.first_dirty_offset,

@@ -212,3 +212,24 @@ fn short(rows: &[Row]) -> String {
     });
     words.collect::<Vec<_>>().join(" ")
 }
+
+#[test]
+fn a_rewritten_batch_is_compressed_at_the_level_of_the_log() {
+    let size_at = |zstd| {
+        let mut config = Bench::new().config;
+        config.compression_levels.zstd = zstd;
+        let bench = Bench::with(config);
+        let mut builder = BatchBuilder::new(Compression::Zstd);
+        let value = "one two three four five ".repeat(100);
+        for _ in 0..2 {
+            builder
+                .append(NOW_MS, Some(b"a"), Some(value.as_bytes()), &[])
+                .unwrap();
+        }
+        let batch = ValidatedBatch::new(&builder.build().unwrap().bytes).unwrap();
+        bench.log.lock().append_as_leader(&[batch], EPOCH).unwrap();
+        bench.clean();
+        bench.headers()[0].size_in_bytes()
+    };
+    assert!(size_at(3) < size_at(-131_072));
+}

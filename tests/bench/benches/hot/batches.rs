@@ -3,7 +3,8 @@
 use divan::counter::BytesCount;
 use divan::{Bencher, bench};
 use protocol::records::{
-    Compression, Rules, TimestampType, TopicCompression, Validated, validate_for_append,
+    Compression, CompressionLevels, Rules, TimestampType, TopicCompression, Validated,
+    validate_for_append,
 };
 
 use crate::input::{NOW_MS, Shape};
@@ -34,6 +35,7 @@ pub(crate) fn rules() -> Rules {
         timestamp_before_max_ms: i64::MAX,
         timestamp_after_max_ms: 3_600_000,
         compression: TopicCompression::Producer,
+        compression_levels: CompressionLevels::DEFAULT,
         is_zstd_allowed: true,
         checks_compressed: true,
         record_bytes_max: usize::MAX,

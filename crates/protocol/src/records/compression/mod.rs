@@ -88,16 +88,67 @@ impl fmt::Display for Compression {
     }
 }
 
+/// The level of each codec that has levels (KIP-390).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CompressionLevels {
+    /// `compression.gzip.level`: 1 to 9, or -1 for zlib's default.
+    pub gzip: i32,
+    /// `compression.lz4.level`: 1 to 17. As in Kafka, 9 selects the fast compressor and every other level LZ4 HC.
+    pub lz4: i32,
+    /// `compression.zstd.level`: -131072 to 22.
+    pub zstd: i32,
+}
+
+impl CompressionLevels {
+    /// Kafka's defaults.
+    pub const DEFAULT: Self = Self {
+        gzip: -1,
+        lz4: 9,
+        zstd: 3,
+    };
+}
+
+impl Default for CompressionLevels {
+    fn default() -> Self {
+        Self::DEFAULT
+    }
+}
+
 /// Compresses `input` at the codec's default level.
 pub fn compress(compression: Compression, input: &[u8]) -> io::Result<Vec<u8>> {
+    compress_at(compression, CompressionLevels::DEFAULT, input)
+}
+
+/// Compresses `input` at the level that `levels` has for the codec.
+pub fn compress_at(
+    compression: Compression,
+    levels: CompressionLevels,
+    input: &[u8],
+) -> io::Result<Vec<u8>> {
     match compression {
         Compression::None => Ok(input.to_vec()),
         Compression::Gzip => {
-            let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
+            let level = match u32::try_from(levels.gzip) {
+                Ok(level) => flate2::Compression::new(level.min(9)),
+                Err(_) => flate2::Compression::default(),
+            };
+            let mut encoder = GzEncoder::new(Vec::new(), level);
             encoder.write_all(input)?;
             encoder.finish()
         }
         Compression::Snappy => snappy::compress(input),
+        Compression::Lz4 if levels.lz4 != CompressionLevels::DEFAULT.lz4 => {
+            let mut encoder = lz4::EncoderBuilder::new()
+                .block_mode(lz4::BlockMode::Independent)
+                .block_size(lz4::BlockSize::Max64KB)
+                .block_checksum(lz4::liblz4::BlockChecksum::NoBlockChecksum)
+                .checksum(lz4::ContentChecksum::NoChecksum)
+                .level(levels.lz4.unsigned_abs())
+                .build(Vec::new())?;
+            encoder.write_all(input)?;
+            let (output, finished) = encoder.finish();
+            finished.map(|()| output)
+        }
         Compression::Lz4 => {
             // Kafka's reader does not support linked blocks and content sizes.
             let info = FrameInfo::new()
@@ -107,7 +158,7 @@ pub fn compress(compression: Compression, input: &[u8]) -> io::Result<Vec<u8>> {
             encoder.write_all(input)?;
             encoder.finish().map_err(io::Error::from)
         }
-        Compression::Zstd => zstd::bulk::compress(input, zstd::DEFAULT_COMPRESSION_LEVEL),
+        Compression::Zstd => zstd::bulk::compress(input, levels.zstd),
     }
 }
 

@@ -15,6 +15,35 @@ fn compressed(compression: Compression, input: &[u8]) -> Bytes {
 }
 
 #[test]
+fn a_higher_level_compresses_better_and_every_level_can_be_read() {
+    let numbers = (0..15_000_u64).map(|i| (i * i % 1009).to_string());
+    let text = numbers.collect::<Vec<_>>().join(" or ").into_bytes();
+    let written = |compression, level| {
+        let levels = CompressionLevels {
+            gzip: level,
+            lz4: level,
+            zstd: level,
+        };
+        let output = Bytes::from(compress_at(compression, levels, &text).unwrap());
+        assert_eq!(decompress(compression, &output, LIMIT).unwrap(), text);
+        output
+    };
+    for (compression, low, high) in [
+        (Compression::Gzip, 1, 9),
+        (Compression::Lz4, 9, 17),
+        (Compression::Lz4, 1, 8),
+        (Compression::Zstd, -131_072, 1),
+        (Compression::Zstd, 1, 22),
+    ] {
+        let sizes = [low, high].map(|level| written(compression, level).len());
+        assert!(sizes[1] < sizes[0], "{compression} {low} {high}: {sizes:?}");
+    }
+    // Java's reader rejects other frame descriptors, such as that of linked blocks.
+    let descriptor = |level| written(Compression::Lz4, level).slice(..7);
+    assert_eq!(descriptor(17), descriptor(9));
+}
+
+#[test]
 fn every_codec_gives_back_what_it_got() {
     let mixed: Vec<u8> = (0..200_000_u32)
         .flat_map(|i| (i / 7).to_le_bytes())

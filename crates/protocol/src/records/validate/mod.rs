@@ -23,7 +23,7 @@ use bytes::Bytes;
 use types::TimestampMs;
 
 use super::batch::{Batch, split_batches};
-use super::compression::Compression;
+use super::compression::{Compression, CompressionLevels};
 use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
 use super::rewrite::{self, RecompressError};
@@ -64,6 +64,8 @@ pub struct Rules {
     pub timestamp_after_max_ms: i64,
     /// `compression.type`.
     pub compression: TopicCompression,
+    /// The levels at which a batch is compressed if it has to be rewritten.
+    pub compression_levels: CompressionLevels,
     /// Whether the request's version may carry zstd (Produce v7 and later).
     pub is_zstd_allowed: bool,
     /// Whether compressed records are checked even if no other rule needs their contents.
@@ -252,17 +254,24 @@ fn check_records(batch: Batch, rules: &Rules) -> Result<Batch, Invalid> {
         return Ok(batch);
     }
     let limit_bytes = rules.unpacked_bytes_max(&batch);
+    let levels = rules.compression_levels;
     let findings = Findings::collect(&batch, rules)?;
     let batch = match findings.is_counted {
         true => batch,
-        false => resized(rewrite::with_counted_offsets(&batch, limit_bytes), rules)?,
+        false => resized(
+            rewrite::with_counted_offsets(&batch, levels, limit_bytes),
+            rules,
+        )?,
     };
     let batch = match findings.max_timestamp == batch.header.max_timestamp {
         true => batch,
         false => rewrite::with_max_timestamp(&batch, findings.max_timestamp),
     };
     match rules.recompression(&batch.header) {
-        Some(codec) => resized(rewrite::recompress(&batch, codec, limit_bytes), rules),
+        Some(codec) => resized(
+            rewrite::recompress(&batch, codec, levels, limit_bytes),
+            rules,
+        ),
         None => Ok(batch),
     }
 }

@@ -19,6 +19,7 @@ fn rules() -> Rules {
         timestamp_before_max_ms: i64::MAX,
         timestamp_after_max_ms: HOUR,
         compression: TopicCompression::Producer,
+        compression_levels: CompressionLevels::DEFAULT,
         is_zstd_allowed: true,
         checks_compressed: true,
         record_bytes_max: RECORD_BYTES_MAX,
