@@ -105,10 +105,9 @@ impl Leader {
             .iter()
             .filter(|node| **node != local)
             .map(|node| {
-                (
-                    *node,
-                    known.get(node).copied().unwrap_or_else(Progress::unknown),
-                )
+                let mut progress = known.get(node).copied().unwrap_or_else(Progress::unknown);
+                progress.has_caught_up &= !registration.isr.contains(node);
+                (*node, progress)
             })
             .collect();
         self.registration = registration;

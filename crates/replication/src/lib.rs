@@ -56,6 +56,7 @@ mod follower;
 mod leader;
 mod leadership;
 mod lease;
+mod led_partitions;
 mod messages;
 mod progress;
 mod receiver;
@@ -69,6 +70,7 @@ pub use follower::{Follower, OpenRefusal, Refusal, Truncation};
 pub use leader::{AckError, Answer, Leader, Limits, Proposal, Start};
 pub use leadership::{Leadership, Link, Next, Opening, Sent, Urgency};
 pub use lease::{Heard, Lease};
+pub use led_partitions::{LedPartitions, Opened, Pause, Records, Take};
 pub use messages::{Acked, Lane, PartitionKey, RefusalReason, Stock, ToFollower, ToLeader};
 pub use progress::{Phase, Progress, Session, SessionId};
 pub use receiver::{
@@ -76,5 +78,5 @@ pub use receiver::{
 };
 pub use registration::Registration;
 pub use replica::{AckEffect, Moved, Replica, Role, Step, Stop};
-pub use sender::{LedPartitions, Opened, Pause, Records, Sender, SenderLimits, Take};
+pub use sender::{Sender, SenderLimits};
 pub use watch::{IsrWatch, WatchedLeader};

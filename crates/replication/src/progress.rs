@@ -53,6 +53,8 @@ pub struct Progress {
     pub(crate) is_incomplete: bool,
     /// It said that it cannot write.
     pub(crate) cannot_write: bool,
+    /// It is not in the ISR yet, but has reached the log's end on the catch-up lane.
+    pub(crate) has_caught_up: bool,
     pub(crate) freshness: Freshness,
 }
 
@@ -77,6 +79,7 @@ impl Progress {
             log_start: LogStart::Unknown,
             is_incomplete: false,
             cannot_write: false,
+            has_caught_up: false,
             freshness: Freshness {
                 caught_up_at: None,
                 looked_at: None,
@@ -129,6 +132,7 @@ impl Progress {
         self.session = None;
         self.phase = Phase::Disconnected;
         self.log_end_offset = None;
+        self.has_caught_up = false;
         // What is deleted there stays so: only a leader can make the replica begin anew, on another session.
     }
 

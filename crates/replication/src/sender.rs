@@ -8,16 +8,17 @@
 //!
 //! Batching comes by itself: a frame is packed when there is room for it on the connection, from whatever has been marked
 //! ready until then. Replicas that are far behind get their records on a lane of their own, read from disk for one
-//! partition after the other.
+//! partition after the other. So do throttled replicas, however little they lack: a quota pauses the whole connection at
+//! the follower, which must not delay the replicas that are in sync.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use types::{LeaderEpoch, Offset};
+use types::Offset;
 
 use crate::{
-    AckError, Acked, Lane, Offsets, PartitionKey, Position, Reconcile, RefusalReason, SessionId,
-    Stock, ToFollower, ToLeader,
+    Lane, LedPartitions, PartitionKey, Pause, Reconcile, Records, RefusalReason, SessionId, Take,
+    ToFollower, ToLeader,
 };
 
 /// How long offsets wait for records to travel with. A consumer that reads from a follower waits as long for the last
@@ -35,136 +36,6 @@ const AFTER_STORAGE: Duration = Duration::from_secs(2);
 /// The longest pause, and after how many doublings it is reached.
 const PAUSE_MAX: Duration = Duration::from_secs(4);
 const DOUBLINGS_MAX: u32 = 6;
-
-/// The partitions that a broker leads, as its connections to followers need them.
-pub trait LedPartitions {
-    /// One of them; cheap to clone.
-    type Partition: Clone;
-    /// Whole batches, as they are in the log.
-    type Records;
-
-    /// Its name.
-    fn key(&self, partition: &Self::Partition) -> PartitionKey;
-
-    /// Offers to carry it under that handle. `None` if another connection does, or if it is not led here for that
-    /// follower.
-    fn open(&mut self, partition: &Self::Partition, handle: u32) -> Option<Opened>;
-
-    /// Whether the session still carries it.
-    fn has(&mut self, partition: &Self::Partition, session: SessionId) -> bool;
-
-    /// The session is over.
-    fn close(&mut self, partition: &Self::Partition, session: SessionId);
-
-    /// The follower said where its log stands.
-    ///
-    /// # Errors
-    /// Nothing was counted.
-    fn on_position(
-        &mut self,
-        partition: &Self::Partition,
-        session: SessionId,
-        position: &Position,
-    ) -> Result<Reconcile, AckError>;
-
-    /// The follower acknowledged something.
-    ///
-    /// # Errors
-    /// Nothing was counted.
-    fn on_ack(
-        &mut self,
-        partition: &Self::Partition,
-        session: SessionId,
-        acked: Acked,
-    ) -> Result<(), AckError>;
-
-    /// The follower refuses the partition, which will be closed on this connection.
-    fn on_refused(
-        &mut self,
-        partition: &Self::Partition,
-        session: SessionId,
-        reason: RefusalReason,
-    );
-
-    /// What there is to send on the session: at most about `bytes_max` of records.
-    fn take(
-        &mut self,
-        partition: &Self::Partition,
-        session: SessionId,
-        bytes_max: usize,
-    ) -> Take<Self::Records>;
-
-    /// Whether [`take`](Self::take) has kept the thread for long enough. The frame then ends, and the other partitions
-    /// stay in their order for the next one.
-    fn is_turn_over(&self) -> bool {
-        false
-    }
-
-    /// The offsets to tell on the session, if they are news.
-    fn take_offsets(&mut self, partition: &Self::Partition, session: SessionId) -> Option<Offsets>;
-
-    /// The connection for the other lane has to look at it.
-    fn hand_over(&mut self, partition: Self::Partition);
-
-    /// How long a quota holds back its records for replicas that are behind.
-    fn held_back(&mut self, partition: &Self::Partition) -> Option<Duration>;
-}
-
-/// A partition is open on a connection.
-#[derive(Clone, Debug)]
-pub struct Opened {
-    /// Names the opening. Never the same twice.
-    pub session: SessionId,
-    /// The leader's epoch.
-    pub leader_epoch: LeaderEpoch,
-    /// The records that the leader has.
-    pub stock: Option<Stock>,
-}
-
-/// Records to send.
-#[derive(Debug)]
-pub struct Records<R> {
-    /// Where they begin.
-    pub base_offset: Offset,
-    /// Where the follower's log will end (exclusive).
-    pub end_offset: Offset,
-    /// Whole batches.
-    pub batches: R,
-    /// Their size.
-    pub bytes: usize,
-    /// What goes with them.
-    pub offsets: Offsets,
-    /// More waits behind them for this connection.
-    pub has_more: bool,
-}
-
-/// What to send for one partition.
-#[derive(Debug)]
-pub enum Take<R> {
-    /// These records.
-    Records(Records<R>),
-    /// They are being read: [`Sender::on_read`] follows. On the catch-up lane alone.
-    Reading,
-    /// They are older than what the live lane is for.
-    TooOld,
-    /// They cannot be read now.
-    Unreadable(Pause),
-    /// The high watermark or the log start moved.
-    Offsets(Offsets),
-    /// There is nothing.
-    Nothing,
-    /// The session is over: the partition goes another way, or is not led here any more.
-    Gone,
-}
-
-/// How soon records that cannot be read are worth another try.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pause {
-    /// The log has changed: the handshake finds out where to begin.
-    Misfit,
-    /// The disk fails.
-    Storage,
-}
 
 impl Pause {
     const fn duration(self) -> Duration {
@@ -546,6 +417,10 @@ impl<P: Clone, R> Sender<P, R> {
                 continue;
             };
             carried.is_queued = false;
+            if led.throttled_rate(&carried.partition).is_some() {
+                self.hand_over(led, handle);
+                continue;
+            }
             let bytes_max = self.limits.frame_bytes - bytes;
             match led.take(&carried.partition, carried.session, bytes_max) {
                 Take::Records(records) => {
@@ -604,14 +479,19 @@ impl<P: Clone, R> Sender<P, R> {
             let Some(carried) = self.carried.get_mut(&handle) else {
                 continue;
             };
-            if let Some(pause) = led.held_back(&carried.partition) {
+            let rate = led.throttled_rate(&carried.partition);
+            if let Some(pause) = rate.and_then(|_| led.held_back(&carried.partition)) {
                 self.held_back_until = Some(now + pause);
                 self.data.push_back(handle);
                 continue;
             }
             carried.is_queued = false;
-            let frame_bytes = self.limits.frame_bytes;
-            let taken = led.take(&carried.partition, carried.session, frame_bytes);
+            // A quota is charged after sending, so a frame has at most one second's worth of it, or one batch.
+            let quota_bytes = rate.and_then(|rate| usize::try_from(rate.max(1)).ok());
+            let bytes_max = quota_bytes
+                .unwrap_or(usize::MAX)
+                .min(self.limits.frame_bytes);
+            let taken = led.take(&carried.partition, carried.session, bytes_max);
             self.on_taken(led, handle, taken, now);
         }
     }

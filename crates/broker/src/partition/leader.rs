@@ -169,6 +169,20 @@ impl Partition {
         state.replica.on_write_failure(follower, session)
     }
 
+    /// Whether this broker leads, and replication quotas apply to the follower.
+    pub(crate) fn is_catching_up(&self, follower: NodeId) -> bool {
+        let state = self.state.lock();
+        let leading = state.replica.leading();
+        leading.is_some_and(|leading| leading.leader.is_catching_up(follower))
+    }
+
+    /// The catch-up lane has brought the follower to the log's end.
+    pub(crate) fn on_caught_up(&self, follower: NodeId) {
+        if let Some(leading) = self.state.lock().replica.leading_mut() {
+            leading.leader.wake().on_caught_up(follower);
+        }
+    }
+
     /// The log start offset moved: followers hear of it soon.
     pub(crate) fn on_log_start(&self) {
         let mut effects = Effects::default();

@@ -256,10 +256,21 @@ impl FromLeader {
         };
         let (state, partition) = (self.followed.state(), partition.topic_partition());
         let throttle = &state.replication.follower_throttle;
-        while let Some(pause) = throttle.pause(&state.images, state.node_id(), partition) {
+        let node = state.node_id();
+        // Checked after each pause, since a cancelled reassignment takes the replica away.
+        let is_out_of_sync = || {
+            let image = state.images.newest();
+            let topic = image.topic(&partition.topic);
+            let registration = topic.and_then(|topic| topic.partition(partition.partition));
+            registration
+                .is_some_and(|state| state.replicas.contains(&node) && !state.isr.contains(&node))
+        };
+        while is_out_of_sync() {
+            let Some(pause) = throttle.pause(&state.images, node, partition) else {
+                return throttle.spend(&state.images, node, partition, bytes);
+            };
             sleep(pause).await;
         }
-        throttle.spend(&state.images, state.node_id(), partition, bytes);
     }
 }
 

@@ -88,8 +88,13 @@ impl Throttle {
         });
     }
 
-    /// Bytes a second, if this broker's replica of the partition is throttled at all.
-    fn rate(&self, images: &Images, node: NodeId, partition: &TopicPartition) -> Option<u64> {
+    /// Bytes per second, if the replica on `node` is throttled at all.
+    pub(super) fn rate(
+        &self,
+        images: &Images,
+        node: NodeId,
+        partition: &TopicPartition,
+    ) -> Option<u64> {
         let image = images.newest();
         let replicas = image.config(ResourceKind::Topic, &partition.topic, self.replicas_key)?;
         if !names(replicas, partition.partition, node) {

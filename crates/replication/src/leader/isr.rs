@@ -135,6 +135,21 @@ impl Leader {
         self.registration.isr.contains(&node) || proposed.into_iter().any(|(it, _)| *it == node)
     }
 
+    /// Whether replication quotas apply to the follower (KIP-73): it is not in the ISR, and is not about to join.
+    #[must_use]
+    pub fn is_catching_up(&self, follower: NodeId) -> bool {
+        let progress = self.followers.get(&follower);
+        progress.is_some_and(|progress| !progress.has_caught_up) && !self.counts_or_may(follower)
+    }
+
+    /// The catch-up lane has brought the follower to the log's end, and has closed its session. No quota applies during
+    /// the next session: with continuous writes the follower would otherwise change lanes forever, and never join the ISR.
+    pub fn on_caught_up(&mut self, follower: NodeId) {
+        if let Some(progress) = self.followers.get_mut(&follower) {
+            progress.has_caught_up = !self.registration.isr.contains(&follower);
+        }
+    }
+
     /// The proposal in flight, for a retry.
     #[must_use]
     pub const fn in_flight(&self) -> Option<&Proposal> {

@@ -452,3 +452,24 @@ proptest! {
 }
 
 mod rest;
+
+#[test]
+fn quotas_apply_outside_the_isr_except_between_catching_up_and_joining() {
+    let (mut leader, node) = (leader(&[1, 2], 1, 10, 10), NodeId(3));
+    assert!(!leader.is_catching_up(NodeId(2)) && leader.is_catching_up(node));
+    leader.on_caught_up(node);
+    follow(&mut leader, 3, 1, 9);
+    assert!(!leader.is_catching_up(node));
+    leader.on_disconnect(node, SessionId(1));
+    assert!(
+        leader.is_catching_up(node),
+        "the exemption lasts for one session"
+    );
+
+    leader.on_caught_up(node);
+    leader.on_registration(registration(1, &[1, 2, 3], 1));
+    assert!(!leader.is_catching_up(node));
+    leader.on_caught_up(NodeId(2));
+    leader.on_registration(registration(2, &[1], 1));
+    assert!(leader.is_catching_up(NodeId(2)) && leader.is_catching_up(node));
+}

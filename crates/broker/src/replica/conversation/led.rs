@@ -100,9 +100,10 @@ impl LedHere {
         session: SessionId,
         reader: LogReader,
         from: Offset,
+        bytes_max: usize,
     ) -> Take<Vec<Bytes>> {
         let log_end_offset = reader.log_end_offset();
-        let read = move || reader.read(from, LIMITS.frame_bytes, log_end_offset, true);
+        let read = move || reader.read(from, bytes_max, log_end_offset, true);
         let Ok(result) = self.state.workers.run(read) else {
             // The threads have too much to do.
             return Take::Unreadable(Pause::Misfit);
@@ -139,15 +140,24 @@ impl LedHere {
         let Some(mut records) = to_records(partition, read.session, read.from, result) else {
             return Take::Gone;
         };
-        self.state.replication.leader_throttle.spend(
-            &self.state.images,
-            self.state.node_id(),
-            partition.topic_partition(),
-            bytes,
-        );
+        self.charge_quota(partition, bytes);
         // What has been appended since comes on the other lane.
         records.has_more = records.end_offset < read.log_end_offset;
         Take::Records(records)
+    }
+
+    /// Counts what is sent on the catch-up lane against the leader's replication quota.
+    fn charge_quota(&self, partition: &Partition, bytes: usize) {
+        if self.connection.lane == Lane::CatchUp
+            && partition.is_catching_up(self.connection.follower)
+        {
+            self.state.replication.leader_throttle.spend(
+                &self.state.images,
+                self.state.node_id(),
+                partition.topic_partition(),
+                bytes,
+            );
+        }
     }
 
     /// Has a worker look whether this broker has the records that the follower lacks, for the next opening.
@@ -304,6 +314,7 @@ impl LedPartitions for LedHere {
         match partition.take(session, bytes_max) {
             ToSend::Records(records) => {
                 partition.traffic().on_sent_to_follower(records.bytes);
+                self.charge_quota(partition, records.bytes);
                 Take::Records(records)
             }
             ToSend::Read {
@@ -312,7 +323,7 @@ impl LedPartitions for LedHere {
                 horizon,
             } => match self.connection.lane {
                 Lane::Live => self.read_cached(partition, session, &reader, (from, horizon)),
-                Lane::CatchUp => self.read_on_worker(partition, session, reader, from),
+                Lane::CatchUp => self.read_on_worker(partition, session, reader, from, bytes_max),
             },
             ToSend::Offsets(offsets) => Take::Offsets(offsets),
             ToSend::Nothing => Take::Nothing,
@@ -329,9 +340,28 @@ impl LedPartitions for LedHere {
     }
 
     fn hand_over(&mut self, partition: Arc<Partition>) {
+        if self.connection.lane == Lane::CatchUp {
+            partition.on_caught_up(self.connection.follower);
+        }
         let peers = &self.state.replication.peers;
         let lane = self.connection.lane.other();
         peers.lane(self.connection.follower, lane).touch(partition);
+    }
+
+    fn throttled_rate(&mut self, partition: &Arc<Partition>) -> Option<u64> {
+        let (state, follower) = (&self.state, self.connection.follower);
+        if !partition.is_catching_up(follower) {
+            return None;
+        }
+        let quotas = [
+            (&state.replication.leader_throttle, state.node_id()),
+            (&state.replication.follower_throttle, follower),
+        ];
+        let name = partition.topic_partition();
+        let rates = quotas
+            .into_iter()
+            .filter_map(|(quota, node)| quota.rate(&state.images, node, name));
+        rates.min()
     }
 
     fn held_back(&mut self, partition: &Arc<Partition>) -> Option<Duration> {

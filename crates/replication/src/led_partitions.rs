@@ -1,0 +1,145 @@
+//! What a [`Sender`](crate::Sender) needs of the partitions that it carries.
+
+use std::time::Duration;
+
+use types::{LeaderEpoch, Offset};
+
+use crate::{
+    AckError, Acked, Offsets, PartitionKey, Position, Reconcile, RefusalReason, SessionId, Stock,
+};
+
+/// The partitions that a broker leads, as its connections to followers need them.
+pub trait LedPartitions {
+    /// One of them; cheap to clone.
+    type Partition: Clone;
+    /// Whole batches, as they are in the log.
+    type Records;
+
+    /// Its name.
+    fn key(&self, partition: &Self::Partition) -> PartitionKey;
+
+    /// Offers to carry it under that handle. `None` if another connection does, or if it is not led here for that
+    /// follower.
+    fn open(&mut self, partition: &Self::Partition, handle: u32) -> Option<Opened>;
+
+    /// Whether the session still carries it.
+    fn has(&mut self, partition: &Self::Partition, session: SessionId) -> bool;
+
+    /// The session is over.
+    fn close(&mut self, partition: &Self::Partition, session: SessionId);
+
+    /// The follower said where its log stands.
+    ///
+    /// # Errors
+    /// Nothing was counted.
+    fn on_position(
+        &mut self,
+        partition: &Self::Partition,
+        session: SessionId,
+        position: &Position,
+    ) -> Result<Reconcile, AckError>;
+
+    /// The follower acknowledged something.
+    ///
+    /// # Errors
+    /// Nothing was counted.
+    fn on_ack(
+        &mut self,
+        partition: &Self::Partition,
+        session: SessionId,
+        acked: Acked,
+    ) -> Result<(), AckError>;
+
+    /// The follower refuses the partition, which will be closed on this connection.
+    fn on_refused(
+        &mut self,
+        partition: &Self::Partition,
+        session: SessionId,
+        reason: RefusalReason,
+    );
+
+    /// What there is to send on the session: at most about `bytes_max` of records.
+    fn take(
+        &mut self,
+        partition: &Self::Partition,
+        session: SessionId,
+        bytes_max: usize,
+    ) -> Take<Self::Records>;
+
+    /// Whether [`take`](Self::take) has kept the thread for long enough. The frame then ends, and the other partitions
+    /// stay in their order for the next one.
+    fn is_turn_over(&self) -> bool {
+        false
+    }
+
+    /// The offsets to tell on the session, if they are news.
+    fn take_offsets(&mut self, partition: &Self::Partition, session: SessionId) -> Option<Offsets>;
+
+    /// The connection for the other lane has to look at it.
+    fn hand_over(&mut self, partition: Self::Partition);
+
+    /// The lower of the leader's and the follower's replication quota, in bytes per second. `None` if neither is set for
+    /// the partition, or if the follower [is in sync](crate::Leader::is_catching_up).
+    fn throttled_rate(&mut self, _partition: &Self::Partition) -> Option<u64> {
+        None
+    }
+
+    /// How long the leader's quota holds back the records of a throttled partition.
+    fn held_back(&mut self, partition: &Self::Partition) -> Option<Duration>;
+}
+
+/// A partition is open on a connection.
+#[derive(Clone, Debug)]
+pub struct Opened {
+    /// Names the opening. Never the same twice.
+    pub session: SessionId,
+    /// The leader's epoch.
+    pub leader_epoch: LeaderEpoch,
+    /// The records that the leader has.
+    pub stock: Option<Stock>,
+}
+
+/// Records to send.
+#[derive(Debug)]
+pub struct Records<R> {
+    /// Where they begin.
+    pub base_offset: Offset,
+    /// Where the follower's log will end (exclusive).
+    pub end_offset: Offset,
+    /// Whole batches.
+    pub batches: R,
+    /// Their size.
+    pub bytes: usize,
+    /// What goes with them.
+    pub offsets: Offsets,
+    /// More waits behind them for this connection.
+    pub has_more: bool,
+}
+
+/// What to send for one partition.
+#[derive(Debug)]
+pub enum Take<R> {
+    /// These records.
+    Records(Records<R>),
+    /// They are being read: [`Sender::on_read`](crate::Sender::on_read) follows. On the catch-up lane alone.
+    Reading,
+    /// They are older than what the live lane is for.
+    TooOld,
+    /// They cannot be read now.
+    Unreadable(Pause),
+    /// The high watermark or the log start moved.
+    Offsets(Offsets),
+    /// There is nothing.
+    Nothing,
+    /// The session is over: the partition goes another way, or is not led here any more.
+    Gone,
+}
+
+/// How soon records that cannot be read are worth another try.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pause {
+    /// The log has changed: the handshake finds out where to begin.
+    Misfit,
+    /// The disk fails.
+    Storage,
+}
