@@ -9,7 +9,7 @@ use protocol::messages::describe_producers::{
 };
 use security::acl::Operation;
 use storage::ProducerDescription;
-use types::{ErrorCode, LeaderEpoch, PartitionIndex};
+use types::{ErrorCode, PartitionIndex};
 
 use super::Ctx;
 use super::lookup::{self, TopicRef};
@@ -30,7 +30,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeProducersRequest) -> Reply 
     })
 }
 
-/// Only the leader answers: a follower's memory may be behind.
+/// Followers respond too: `find-hanging --broker-id` asks one broker about all of its replicas.
 fn describe(
     ctx: &Ctx<'_>,
     image: &MetadataImage,
@@ -40,10 +40,7 @@ fn describe(
     let topic = TopicRef::Name(topic);
     ctx.check_topic(Operation::Read, topic)?;
     let partition = lookup::find(ctx.state, image, topic, index)?;
-    partition
-        .readable(LeaderEpoch::NONE)
-        .map_err(lookup::code_of)?;
-    Ok(partition.log().lock().producers())
+    partition.producers().map_err(lookup::code_of)
 }
 
 fn answer(

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use replication::{Leader, Role};
-use storage::LogReader;
+use storage::{LogReader, ProducerDescription};
 use types::{LeaderEpoch, NodeId, Offset};
 
 use super::waits::FetchWait;
@@ -53,7 +53,7 @@ impl Partition {
     /// See [`Denied`].
     pub(crate) fn readable(&self, current: LeaderEpoch) -> Result<Readable, Denied> {
         let state = self.state.lock();
-        state.leader()?;
+        state.leader_in(current)?;
         self.look(&state, current)
     }
 
@@ -77,6 +77,17 @@ impl Partition {
     pub(crate) fn inspect(&self) -> Option<Readable> {
         let state = self.state.lock();
         self.look(&state, LeaderEpoch::NONE).ok()
+    }
+
+    /// The producers in this replica's log, on the leader and on followers (KIP-664).
+    ///
+    /// # Errors
+    /// See [`Denied`]; `NotLeader` while the log is truncated to the leader's.
+    pub(crate) fn producers(&self) -> Result<Vec<ProducerDescription>, Denied> {
+        let state = self.state.lock();
+        self.look(&state, LeaderEpoch::NONE)?;
+        drop(state);
+        Ok(self.log.lock().producers())
     }
 
     /// End (exclusive) of what `read_committed` consumers may read here, leader or not. `None` where
@@ -139,8 +150,7 @@ impl Partition {
         asked: LeaderEpoch,
     ) -> Result<EpochEnd, Denied> {
         let state = self.state.lock();
-        let leader = state.leader()?;
-        check_epoch(current, leader.leader_epoch())?;
+        state.leader_in(current)?;
         let (leader_epoch, end_offset) = self.log.lock().end_offset_for_epoch(asked);
         Ok(EpochEnd {
             leader_epoch,
@@ -193,6 +203,16 @@ impl State {
     fn serves_in(&self, leader_epoch: LeaderEpoch) -> bool {
         !matches!(self.replica.role(), Role::Stopped(_))
             && self.replica.leader_epoch() == leader_epoch
+    }
+
+    /// Checks that this broker leads in the epoch `current`. As in Kafka a follower reports a wrong epoch first, which
+    /// tells the client whose metadata is stale.
+    fn leader_in(&self, current: LeaderEpoch) -> Result<(), Denied> {
+        let leader = self.leader().map(drop);
+        if !matches!(leader, Err(Denied::Stopped)) {
+            check_epoch(current, self.replica.leader_epoch())?;
+        }
+        leader
     }
 
     /// The leader's view, or why this broker does not answer for the partition.

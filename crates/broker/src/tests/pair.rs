@@ -14,7 +14,7 @@ use crate::background::cleaner::clean_once;
 use crate::background::flusher::Flusher;
 use crate::background::threads::OnFailure;
 use crate::inter_broker::InterBroker;
-use crate::partition::Partition;
+use crate::partition::{Denied, Partition};
 use crate::replica;
 
 /// One of the two. Its connections are refused until it serves.
@@ -223,6 +223,90 @@ async fn a_follower_far_behind_catches_up_while_records_keep_coming() {
         sleep(Duration::from_millis(5)).await;
     }
     pair.agrees_at(66).await;
+}
+
+#[tokio::test]
+async fn a_quota_holds_back_recent_records_until_the_replica_is_in_sync() {
+    let config = |resource_type: v1::ResourceType, name: &str, key: String, value: &str| {
+        MetadataRecord::from(v1::Config {
+            resource_type: resource_type.into(),
+            resource_name: name.to_owned(),
+            key,
+            value: Some(value.to_owned()),
+        })
+    };
+    let isr = |partition_epoch, nodes: &[i32]| {
+        MetadataRecord::from(v1::PartitionChange {
+            topic_id: topic_id("t").0.as_bytes().to_vec().into(),
+            index: 0,
+            partition_epoch,
+            isr: Some(v1::NodeList {
+                nodes: nodes.to_vec(),
+            }),
+            ..v1::PartitionChange::default()
+        })
+    };
+    let throttled_by = async |side: &str, node: &str| {
+        let mut pair = Pair::new().await;
+        let key = |name| format!("{side}.replication.throttled.{name}");
+        pair.apply(&[
+            config(v1::ResourceType::Broker, node, key("rate"), "1"),
+            config(
+                v1::ResourceType::Topic,
+                "t",
+                key("replicas"),
+                &format!("0:{node}"),
+            ),
+            isr(1, &[1]),
+        ])
+        .await;
+        for _ in 0..3 {
+            pair.leader.produce(&batch(&["a"]));
+        }
+        pair.follower.receive();
+        let first_batch = async {
+            while pair.follower.position().0 == 0 {
+                sleep(Duration::from_millis(2)).await;
+            }
+        };
+        timeout(Duration::from_secs(20), first_batch)
+            .await
+            .expect("in time");
+        // The second batch is due after a minute.
+        assert_eq!(pair.follower.position().0, 1, "{side}");
+        pair.apply(&[isr(2, &[1, 2])]).await;
+        pair.leader.produce(&batch(&["b"]));
+        pair.agrees_at(4).await;
+    };
+    tokio::join!(throttled_by("leader", "1"), throttled_by("follower", "2"));
+}
+
+#[tokio::test]
+async fn a_follower_describes_its_producers_and_checks_the_leader_epoch_first() {
+    let mut pair = Pair::new().await;
+    pair.follower.receive();
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.set_producer(ProducerId(7), ProducerEpoch(0), 0);
+    builder
+        .append(START_MS, None, Some(b"v"), &[])
+        .expect("appended");
+    pair.leader.produce(&builder.build().expect("built").bytes);
+    pair.agrees_at(1).await;
+    let (led, followed) = (pair.leader.partition(), pair.follower.partition());
+    let producers = followed.producers().expect("a follower responds");
+    assert_eq!(
+        (producers.len(), producers),
+        (1, led.producers().expect("led"))
+    );
+
+    for (epoch, expected) in [(0, Denied::NotLeader), (1, Denied::NewerEpoch)] {
+        let epoch = LeaderEpoch(epoch);
+        assert_eq!(followed.readable(epoch).err(), Some(expected));
+        assert_eq!(
+            followed.epoch_end(epoch, LeaderEpoch(0)).err(),
+            Some(expected)
+        );
+    }
 }
 
 #[tokio::test]
