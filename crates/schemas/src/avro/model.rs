@@ -11,9 +11,9 @@ pub(crate) struct Schema {
     pub(super) types: Vec<Type>,
     pub(crate) root: Id,
     /// As Java's `Schema.toString` writes it.
-    pub(super) json: Value,
+    pub(super) text: String,
     /// The same with further properties in alphabetical order.
-    pub(super) normalised: Value,
+    pub(super) normalised: String,
 }
 
 #[derive(Debug)]
@@ -75,9 +75,10 @@ pub(super) struct Symbols {
 
 impl Schema {
     pub(crate) fn canonical(&self, is_normalised: bool) -> String {
-        match is_normalised {
-            true => self.normalised.to_string(),
-            false => self.json.to_string(),
+        if is_normalised {
+            self.normalised.clone()
+        } else {
+            self.text.clone()
         }
     }
 

@@ -1,6 +1,7 @@
 //! Reads an Avro schema, and writes it again as Java's library does, since that text is what registries compare.
 //!
 //! As in other registries, the default of a field is not checked against its type: many schemas in use have wrong ones.
+//! As in Java, the text may have comments, and may use a name before its definition. The canonical text has neither.
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,6 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::model::{Field, Id, Named, PRIMITIVES, Schema, Symbols, Type, split_name};
 use crate::budget::shown;
+use crate::json_text::{LiteralTree, without_comments};
 use crate::{Dependency, Error, Result};
 
 type Object = Map<String, Value>;
@@ -16,72 +18,155 @@ type Object = Map<String, Value>;
 const NAME_BYTES_MAX: usize = 1000;
 /// In all. Each is stored with its namespace.
 const ALIASES_MAX: usize = 10_000;
+/// Of JSON's arrays and objects in the canonical text. `serde_json` could not read a deeper one again.
+const NESTING_MAX: usize = 127;
 
 pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
     let read = |is_sorted| {
-        let mut parser = Parser {
+        let mut known = KnownTypes {
             types: PRIMITIVES.map(|(_, it)| Type::Primitive(it)).into(),
             names: HashMap::new(),
             alias_count: 0,
-            is_sorted,
         };
         for Dependency { name, text } in dependencies {
-            parser.document(text).map_err(|it| it.within(name))?;
+            document(text, &mut known, is_sorted).map_err(|error| error.within(name))?;
         }
-        let (root, json) = parser.document(text)?;
-        Ok((parser.types, root, json))
+        let (root, canonical) = document(text, &mut known, is_sorted)?;
+        Ok((known.types, root, canonical))
     };
-    let ((types, root, json), (_, _, normalised)) = (read(false)?, read(true)?);
+    let (_, _, normalised) = read(true)?;
+    let (types, root, text) = read(false)?;
     Ok(Schema {
         types,
         root,
-        json,
+        text,
         normalised,
     })
 }
 
-struct Parser {
+/// What a schema and its dependencies have defined so far.
+struct KnownTypes {
     types: Vec<Type>,
     names: HashMap<String, Id>,
     alias_count: usize,
+}
+
+/// Adds the types of one text, and returns its root and its canonical text.
+fn document(text: &str, known: &mut KnownTypes, is_sorted: bool) -> Result<(Id, String)> {
+    let text = without_comments(text);
+    let json = LiteralTree::parse(&text)?;
+    let mut parser = Parser {
+        known,
+        json: &json,
+        definitions: HashMap::new(),
+        moved: HashMap::new(),
+        depth: 0,
+        is_sorted,
+    };
+    parser.find_definitions(&json.tree, "");
+    let (root, form) = parser.any(&json.tree, "")?;
+    if nesting(&form) > NESTING_MAX {
+        return Err(Error::too_deep());
+    }
+    Ok((root, json.write(&form)))
+}
+
+struct Parser<'d> {
+    known: &'d mut KnownTypes,
+    json: &'d LiteralTree<'d>,
+    /// The named types of this text by their full names, each with the namespace around it.
+    definitions: HashMap<String, (&'d Object, &'d str)>,
+    /// The definitions that were moved to an earlier use of their name, by their place in memory.
+    moved: HashMap<*const Object, Id>,
+    /// At most the nesting of the canonical text at this point. Moved definitions may form a chain of any length.
+    depth: usize,
     is_sorted: bool,
 }
 
-impl Parser {
-    fn document(&mut self, text: &str) -> Result<(Id, Value)> {
-        let json = serde_json::from_str(text);
-        let json = json.map_err(|error| Error::invalid(format_args!("it is no JSON: {error}")))?;
-        self.any(&json, "")
+impl<'d> Parser<'d> {
+    fn find_definitions(&mut self, json: &'d Value, around: &'d str) {
+        for branch in json.as_array().into_iter().flatten() {
+            self.find_definitions(branch, around);
+        }
+        let Some(object) = json.as_object() else {
+            return;
+        };
+        match (text(object, "type"), text(object, "name")) {
+            (Ok("array"), _) => self.find_definitions(&json["items"], around),
+            (Ok("map"), _) => self.find_definitions(&json["values"], around),
+            (Ok(kind @ ("record" | "error" | "enum" | "fixed")), Ok(name)) => {
+                let space = json["namespace"].as_str().unwrap_or(around);
+                let space = name
+                    .rsplit_once('.')
+                    .map_or(space, |(own, _)| own.trim_start_matches('.'));
+                if space.len() > NAME_BYTES_MAX {
+                    return;
+                }
+                self.definitions
+                    .entry(full_name(name, space))
+                    .or_insert((object, around));
+                let fields = json["fields"]
+                    .as_array()
+                    .filter(|_| matches!(kind, "record" | "error"));
+                for field in fields.into_iter().flatten() {
+                    self.find_definitions(&field["type"], space);
+                }
+            }
+            _ => {}
+        }
     }
 
     /// A type, and its canonical form. `space` is the namespace around it.
     fn any(&mut self, json: &Value, space: &str) -> Result<(Id, Value)> {
-        match json {
+        let levels = usize::from(
+            json.is_array()
+                || json
+                    .get("type")
+                    .is_some_and(|kind| kind == "array" || kind == "map"),
+        );
+        self.depth += levels;
+        let found = match json {
+            _ if self.depth > NESTING_MAX => Err(Error::too_deep()),
             Value::String(name) => self.by_name(name, space),
             Value::Array(branches) => self.union(branches, space),
             Value::Object(object) => self.object(object, space),
             _ => Err(Error::invalid("a type is a name, a list or an object")),
-        }
+        };
+        self.depth -= levels;
+        found
     }
 
-    fn by_name(&self, name: &str, space: &str) -> Result<(Id, Value)> {
+    fn by_name(&mut self, name: &str, space: &str) -> Result<(Id, Value)> {
         if let Some(id) = PRIMITIVES.iter().position(|(it, _)| *it == name) {
             return Ok((id, json!(name)));
         }
-        let known = self.names.get(&full_name(name, space));
-        let Some(&id) = known.or_else(|| self.names.get(name)) else {
+        let (full, names) = (full_name(name, space), &self.known.names);
+        if let Some(&id) = names.get(&full).or_else(|| names.get(name)) {
+            return Ok(self.reference(id, space));
+        }
+        let later = self
+            .definitions
+            .get(&full)
+            .or_else(|| self.definitions.get(name));
+        let Some(&(object, around)) = later else {
             let name = shown(name);
             return Err(Error::invalid(format_args!("{name} is no defined type")));
         };
-        Ok((id, json!(relative(self.types[id].name(), space))))
+        // `named` takes the next id.
+        self.moved.insert(object, self.known.types.len());
+        self.named(object, around, space)
+    }
+
+    fn reference(&self, id: Id, space: &str) -> (Id, Value) {
+        (id, json!(relative(self.known.types[id].name(), space)))
     }
 
     fn union(&mut self, branches: &[Value], space: &str) -> Result<(Id, Value)> {
         let (mut ids, mut forms, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for branch in branches {
             let (id, form) = self.any(branch, space)?;
-            let name = self.types[id].name();
-            if matches!(self.types[id], Type::Union(_)) {
+            let name = self.known.types[id].name();
+            if matches!(self.known.types[id], Type::Union(_)) {
                 return Err(Error::invalid("a union has a union as a branch"));
             }
             if !seen.insert(name.to_owned()) {
@@ -97,7 +182,12 @@ impl Parser {
         let kind = text(object, "type")?;
         let mut form = Object::from_iter([("type".to_owned(), json!(kind))]);
         let id = match kind {
-            "record" | "error" | "enum" | "fixed" => return self.named(object, form, space),
+            "record" | "error" | "enum" | "fixed" => {
+                return match self.moved.get(&std::ptr::from_ref(object)) {
+                    Some(&id) => Ok(self.reference(id, space)),
+                    None => self.named(object, space, space),
+                };
+            }
             "array" | "map" => {
                 let key = if kind == "array" { "items" } else { "values" };
                 let (id, inner) = self.any(member(object, key)?, space)?;
@@ -116,7 +206,9 @@ impl Parser {
         Ok((id, Value::Object(form)))
     }
 
-    fn named(&mut self, object: &Object, mut form: Object, around: &str) -> Result<(Id, Value)> {
+    /// `around` is the namespace around the definition, and `around_form` the one around its place in the canonical text.
+    fn named(&mut self, object: &Object, around: &str, around_form: &str) -> Result<(Id, Value)> {
+        let mut form = Object::from_iter(copied(object, "type"));
         let own_space = object.get("namespace").and_then(Value::as_str);
         let name = full_name(text(object, "name")?, own_space.unwrap_or(around));
         let (space, short) = split_name(&name);
@@ -129,11 +221,11 @@ impl Parser {
         // It has its place before its fields are read, since they may refer to it.
         let id = self.add(Type::Union(Vec::new()));
         let is_primitive = PRIMITIVES.iter().any(|(it, _)| *it == name);
-        if is_primitive || self.names.insert(name.clone(), id).is_some() {
+        if is_primitive || self.known.names.insert(name.clone(), id).is_some() {
             return Err(Error::invalid(format_args!("{name} is defined twice")));
         }
         form.insert("name".to_owned(), json!(short));
-        if space != around {
+        if space != around_form {
             form.insert("namespace".to_owned(), json!(space));
         }
         form.extend(copied(object, "doc"));
@@ -142,7 +234,7 @@ impl Parser {
             aliases: aliases.clone(),
         };
         let defined = self.define(id, named, object, &mut form);
-        self.types[id] = defined.map_err(|it| it.within(short))?;
+        self.known.types[id] = defined.map_err(|it| it.within(short))?;
         self.keep_properties(object, &mut form, &["namespace", "doc", "aliases"]);
         if !aliases.is_empty() {
             let aliases: Vec<_> = aliases.iter().map(|it| relative(it, space)).collect();
@@ -159,15 +251,17 @@ impl Parser {
                 Ok(Type::Enum(named, symbols(object)?))
             }
             "fixed" => {
-                let size = member(object, "size")?.as_u64();
-                let size = size.and_then(|it| usize::try_from(it).ok());
+                let size = self.json.write(member(object, "size")?).parse().ok();
                 form.extend(copied(object, "size"));
                 let size = size.ok_or_else(|| Error::invalid("size is a number of bytes"))?;
                 Ok(Type::Fixed(named, size))
             }
             _ => {
-                self.types[id] = Type::Record(named.clone(), Vec::new());
+                self.known.types[id] = Type::Record(named.clone(), Vec::new());
+                // The record, the list of its fields, and a field.
+                self.depth += 3;
                 let (fields, forms) = self.fields(object, split_name(&named.name).0)?;
+                self.depth -= 3;
                 form.insert("fields".to_owned(), Value::Array(forms));
                 Ok(Type::Record(named, fields))
             }
@@ -189,8 +283,12 @@ impl Parser {
             let mut form = Object::from_iter([("name".to_owned(), json!(name))]);
             form.insert("type".to_owned(), of_form);
             form.extend(copied(object, "doc"));
-            let default = object.get("default").cloned();
-            form.extend(default.clone().map(|it| ("default".to_owned(), it)));
+            let default = object.get("default");
+            form.extend(default.map(|value| ("default".to_owned(), value.clone())));
+            let default = default.map(|value| serde_json::from_str(&self.json.write(value)));
+            let default = default
+                .transpose()
+                .map_err(|error| Error::invalid(error).within(name))?;
             form.extend(copied(object, "order").filter(|(_, it)| it != "ascending"));
             let aliases = self.aliases(object)?;
             if !aliases.is_empty() {
@@ -213,8 +311,8 @@ impl Parser {
             true => texts(object, "aliases")?,
             false => Vec::new(),
         };
-        self.alias_count += aliases.len();
-        if self.alias_count > ALIASES_MAX {
+        self.known.alias_count += aliases.len();
+        if self.known.alias_count > ALIASES_MAX {
             return Err(Error::invalid("it has too many aliases"));
         }
         if self.is_sorted {
@@ -237,9 +335,18 @@ impl Parser {
     }
 
     fn add(&mut self, new: Type) -> Id {
-        self.types.push(new);
-        self.types.len() - 1
+        self.known.types.push(new);
+        self.known.types.len() - 1
     }
+}
+
+fn nesting(json: &Value) -> usize {
+    let inner = match json {
+        Value::Array(items) => items.iter().map(nesting).max(),
+        Value::Object(object) => object.values().map(nesting).max(),
+        _ => return 0,
+    };
+    1 + inner.unwrap_or(0)
 }
 
 fn symbols(object: &Object) -> Result<Symbols> {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
+use super::meta_schema::{CLASSIC, RECENT};
 use crate::{Error, Result};
 
 /// An address is copied for each `$id` and `$anchor` below it.
@@ -20,6 +21,10 @@ const BY_NAME: [&str; 6] = [
     "properties",
 ];
 
+/// The addresses of the built-in meta-schemas.
+const CLASSIC_META: &str = "urn:raudal:meta-schema:classic";
+const RECENT_META: &str = "urn:raudal:meta-schema:recent";
+
 /// A document, or a part of one that has an `$id`.
 #[derive(Debug)]
 pub(super) struct Scope {
@@ -33,6 +38,8 @@ pub(super) struct Documents<'v> {
     scopes: Vec<Scope>,
     /// By the place of each object in memory.
     scope_of: HashMap<*const Value, usize>,
+    /// Up to draft 7, an `$id` beside a `$ref` is ignored. For such objects this has the scope around them.
+    outer_scope_of: HashMap<*const Value, usize>,
     /// By address, and anchors by `address#anchor`.
     targets: HashMap<String, &'v Value>,
 }
@@ -41,14 +48,21 @@ impl<'v> Documents<'v> {
     /// Adds a document under the name that others call it by.
     pub(super) fn add(&mut self, name: &str, document: &'v Value) -> Result<()> {
         let draft = document.get("$schema").and_then(Value::as_str);
-        let is_recent = draft.is_some_and(|it| it.contains("2019-09") || it.contains("2020-12"));
         let address = name.trim_end_matches('#');
         self.targets.insert(address.to_owned(), document);
         self.scopes.push(Scope {
             address: address.to_owned(),
-            ignores_beside_ref: !is_recent,
+            ignores_beside_ref: !draft.is_some_and(is_recent),
         });
-        self.index(document, self.scopes.len() - 1)
+        self.index(document, self.scopes.len() - 1)?;
+        // The `$id` of a document stands for the address that it was loaded from.
+        self.outer_scope_of.remove(&std::ptr::from_ref(document));
+        Ok(())
+    }
+
+    pub(super) fn add_meta_schemas(&mut self) -> Result<()> {
+        self.add(CLASSIC_META, &CLASSIC)?;
+        self.add(RECENT_META, &RECENT)
     }
 
     fn index(&mut self, value: &'v Value, mut scope: usize) -> Result<()> {
@@ -66,6 +80,9 @@ impl<'v> Documents<'v> {
                 return Err(Error::invalid("the $id is too long").within(&id));
             }
             self.targets.insert(id.clone(), value);
+            if ignores_beside_ref && object.contains_key("$ref") {
+                self.outer_scope_of.insert(value, scope);
+            }
             if !id.contains('#') {
                 scope = self.scopes.len();
                 self.scopes.push(Scope {
@@ -109,15 +126,32 @@ impl<'v> Documents<'v> {
             }
         };
         // A reference's name is the text of the `$ref`, whatever `$id` stands around it.
-        let found = within(&address).or_else(|| within(name).filter(|_| !name.is_empty()));
+        let by_name = || within(name).filter(|_| !name.is_empty());
+        // Schemas in use rely on an `$id` that should be ignored, so it still counts where nothing else is found.
+        let outer = self.outer_scope_of.get(&std::ptr::from_ref(from));
+        let found = outer.and_then(|outer| within(&join(&self.scopes[*outer].address, name)));
+        let found = found.or_else(|| within(&address)).or_else(by_name);
         // Data is no schema.
         let found = found
             .filter(|it| !it.is_object() || self.scope_of.contains_key(&std::ptr::from_ref(*it)));
-        let is_draft = address.contains("://json-schema.org/draft");
-        let found = found.or(is_draft.then_some(&Value::Bool(true)));
+        let found = found.or_else(|| {
+            let path = address.split_once("://json-schema.org/draft")?.1;
+            let meta = if is_recent(path) {
+                RECENT_META
+            } else {
+                CLASSIC_META
+            };
+            let part = within(meta).filter(|_| path.ends_with("/schema"));
+            // Vocabularies, and parts that the built-in meta-schemas lack, are not checked.
+            part.or(Some(&Value::Bool(true)))
+        });
         let reason = "the $ref is neither in the schema nor in one of its references";
         found.ok_or_else(|| Error::invalid(reason).within(reference))
     }
+}
+
+fn is_recent(draft: &str) -> bool {
+    draft.contains("2019-09") || draft.contains("2020-12")
 }
 
 /// An address relative to another, by RFC 3986.

@@ -134,6 +134,11 @@ impl Comparison<'_, '_> {
     fn fields(&mut self, read: &FieldDescriptor, written: &FieldDescriptor) -> Result<()> {
         let (new, old) = (read.kind(), written.kind());
         let kind = match (&new, &old) {
+            (Kind::Message(_), Kind::Message(_)) if read.is_group() != written.is_group() => {
+                let description = "a delimited message (a group) and a length-prefixed one cannot be read as each other";
+                self.findings.add("FIELD_KIND_CHANGED", description);
+                return Ok(());
+            }
             _ if family(read) != family(written) => match (new.as_message(), old.as_message()) {
                 (None, None) => "FIELD_SCALAR_KIND_CHANGED",
                 _ => "FIELD_KIND_CHANGED",

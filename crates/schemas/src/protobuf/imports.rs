@@ -1,24 +1,10 @@
-//! The files that a .proto file may import: its dependencies, and those that clients expect every registry to know.
+//! The files that clients expect every registry to know. Serializers send no references for them.
 
-use std::cell::Cell;
-use std::collections::HashMap;
-use std::sync::Arc;
-
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use prost_reflect::prost_types::FileDescriptorProto;
-use protox::Error;
-use protox::file::{File, FileResolver, GoogleFileResolver};
+use protox::file::{File, FileResolver as _, GoogleFileResolver};
 
-use super::limits;
-use crate::Dependency;
-
-/// The name under which the schema itself is compiled.
-pub(super) const OWN_NAME: &str = "schema";
-/// In all files together. The compiler follows every way through them.
-const PUBLIC_IMPORTS_MAX: usize = 24;
-/// A larger file gets errors without their lines: for each error the compiler searches all places of the file.
-const LOCATED_BYTES_MAX: usize = 16 << 10;
+pub(super) const CONFLUENT_META: &str = "confluent/meta.proto";
+pub(super) const DESCRIPTOR: &str = "google/protobuf/descriptor.proto";
 
 /// The files under `google/type/`, without their first lines.
 #[rustfmt::skip] // One file, one line.
@@ -41,69 +27,26 @@ const GOOGLE_TYPES: [(&str, &str); 16] = [
     ("timeofday", "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"),
 ];
 
-/// Serves files from memory.
-pub(super) struct Imports {
-    texts: HashMap<String, Arc<str>>,
-    public_count: Cell<usize>,
-}
-
-impl Imports {
-    pub(super) fn new(text: &str, dependencies: &[Dependency]) -> Self {
-        let others = dependencies.iter();
-        let others = others.map(|it| (it.name.clone(), Arc::clone(&it.text)));
-        Self {
-            texts: others.chain([(OWN_NAME.to_owned(), text.into())]).collect(),
-            public_count: Cell::new(0),
-        }
+pub(super) fn built_in(name: &str) -> Option<FileDescriptorProto> {
+    let file = match well_known(name) {
+        Some(text) => File::from_source(name, &text),
+        None => GoogleFileResolver::new().open_file(name),
+    };
+    let mut file = FileDescriptorProto::from(file.ok()?);
+    // The library's `descriptor.proto` predates the release of editions, in which this value of `utf8_validation` became 3.
+    let features = file
+        .message_type
+        .iter_mut()
+        .filter(|message| message.name() == "FeatureSet");
+    let values = features
+        .flat_map(|message| &mut message.enum_type)
+        .flat_map(|item| &mut item.value);
+    for value in values.filter(|value| value.name() == "NONE") {
+        value.number = Some(3);
     }
-
-    fn read(&self, name: &str, text: &str) -> Result<File, Error> {
-        let descriptor = STANDARD.decode(text).ok();
-        let is_compiled = descriptor.is_some();
-        let file = match descriptor {
-            Some(descriptor) => decode(name, descriptor)?,
-            None => parse(name, text)?,
-        };
-        limits::check_descriptor(file.file_descriptor_proto(), is_compiled).map_err(Error::new)?;
-        let public_count =
-            self.public_count.get() + file.file_descriptor_proto().public_dependency.len();
-        self.public_count.set(public_count);
-        match public_count > PUBLIC_IMPORTS_MAX {
-            true => Err(Error::new("it has too many public imports")),
-            false => Ok(file),
-        }
-    }
+    Some(file)
 }
 
-impl FileResolver for Imports {
-    fn open_file(&self, name: &str) -> Result<File, Error> {
-        match (self.texts.get(name), well_known(name)) {
-            (Some(text), _) => self.read(name, text),
-            (None, Some(text)) => File::from_source(name, &text),
-            (None, None) => GoogleFileResolver::new().open_file(name),
-        }
-    }
-}
-
-fn decode(name: &str, mut descriptor: Vec<u8>) -> Result<File, Error> {
-    // Field 1 is the name. The last one counts, and the client's is that of its own file.
-    prost_reflect::prost::encoding::string::encode(1, &name.to_owned(), &mut descriptor);
-    File::decode_file_descriptor_proto(&descriptor[..]).map_err(Error::new)
-}
-
-fn parse(name: &str, text: &str) -> Result<File, Error> {
-    limits::check_text(text).map_err(Error::new)?;
-    let file = File::from_source(name, text)?;
-    if text.len() <= LOCATED_BYTES_MAX {
-        return Ok(file);
-    }
-    Ok(File::from(FileDescriptorProto {
-        source_code_info: None,
-        ..file.into()
-    }))
-}
-
-/// Serializers send no references for these.
 fn well_known(name: &str) -> Option<String> {
     let (package, body) = match name.strip_suffix(".proto")? {
         "confluent/meta" => ("confluent", meta()),
@@ -111,6 +54,10 @@ fn well_known(name: &str) -> Option<String> {
             "confluent.type",
             "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"
                 .to_owned(),
+        ),
+        "confluent/type/variant" => (
+            "confluent.type",
+            "message Variant { bytes metadata = 1; bytes value = 2; }".to_owned(),
         ),
         other => {
             let short = other.strip_prefix("google/type/")?;
@@ -135,7 +82,9 @@ fn meta() -> String {
     });
     format!(
         "import 'google/protobuf/descriptor.proto'; \
-         message Meta {{ string doc = 1; map<string, string> params = 2; repeated string tags = 3; }} {}",
+         message Meta {{ string doc = 1; map<string, string> params = 2; repeated string tags = 3; \
+         repeated Rule rules = 4; }} \
+         message Rule {{ string name = 1; string doc = 2; string expr = 3; string sql = 4; }} {}",
         extensions.join(" ")
     )
 }

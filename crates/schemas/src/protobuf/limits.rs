@@ -10,15 +10,23 @@ const NESTING_MAX: usize = 32;
 /// A full name is stored for each field in it.
 const NAME_BYTES_MAX: usize = 500;
 /// Lists of a descriptor whose items the compiler compares with each other.
-const COUNTS_MAX: [(&str, usize); 8] = [
-    ("field", 2000),
-    ("value", 10_000),
-    ("extension", 500),
-    ("oneof_decl", 500),
-    ("reserved_range", 200),
-    ("extension_range", 20),
-    ("reserved_name", 500),
-    ("uninterpreted_option", 200),
+const COUNTS_MAX: [(&str, usize, &str); 8] = [
+    ("field", 2000, "fields in one message"),
+    ("value", 10_000, "values in one enum"),
+    ("extension", 500, "extensions in one scope"),
+    ("oneof_decl", 500, "oneofs in one message"),
+    (
+        "reserved_range",
+        200,
+        "reserved ranges in one message or enum",
+    ),
+    ("extension_range", 20, "extension ranges in one message"),
+    (
+        "reserved_name",
+        500,
+        "reserved names in one message or enum",
+    ),
+    ("uninterpreted_option", 200, "options on one element"),
 ];
 
 pub(super) fn check_text(text: &str) -> Result<()> {
@@ -51,7 +59,9 @@ pub(super) fn check_text(text: &str) -> Result<()> {
             _ => {}
         }
         if depth.max(parts) > NESTING_MAX {
-            return Err(Error::too_deep());
+            return Err(Error::invalid(format_args!(
+                "it is nested too deeply: brackets and the parts of a name may have {NESTING_MAX} levels"
+            )));
         }
     }
     Ok(())
@@ -60,7 +70,9 @@ pub(super) fn check_text(text: &str) -> Result<()> {
 /// `is_compiled`: a client has sent it, so its options have been read already.
 pub(super) fn check_descriptor(file: &FileDescriptorProto, is_compiled: bool) -> Result<()> {
     if !["", "proto2", "proto3"].contains(&file.syntax()) {
-        return Err(Error::invalid("its syntax is neither proto2 nor proto3"));
+        return Err(Error::invalid(
+            "its syntax is not proto2, proto3 or an edition",
+        ));
     }
     if file
         .public_dependency
@@ -87,9 +99,9 @@ fn check_part(part: &DynamicMessage, mut name_bytes: usize, is_compiled: bool) -
     for (field, value) in part.fields() {
         let items = value.as_list().unwrap_or(std::slice::from_ref(value));
         let most = COUNTS_MAX.iter().find(|it| it.0 == field.name());
-        if let Some((name, most)) = most.filter(|it| items.len() > it.1) {
+        if let Some((_, most, what)) = most.filter(|it| items.len() > it.1) {
             return Err(Error::invalid(format_args!(
-                "a part of it has more than {most} of the kind {name}"
+                "it has more than {most} {what}"
             )));
         }
         if is_compiled && field.name() == "uninterpreted_option" {

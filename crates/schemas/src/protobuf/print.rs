@@ -13,34 +13,56 @@ use prost_reflect::{
     MessageDescriptor, OneofDescriptor, ServiceDescriptor, Syntax, Value,
 };
 
+use super::compile::DeclaredFile;
+use super::options::{OptionLinking, WrittenOptions, joined, linking_of, range_name};
+use crate::lexer::{Token, tokens};
+
 /// In a descriptor, groups may form a chain of any length.
 const GROUP_DEPTH_MAX: usize = 32;
 
-pub(super) fn print(file: &FileDescriptor, is_sorted: bool) -> String {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PrintStyle {
+    /// Defaults and custom options stay as they were written if compiling would change one of their numbers.
+    Exact,
+    /// A text and its descriptor give the same result. Raudal 0.2.0 stored this style.
+    Compiled,
+}
+
+pub(super) fn print(declared: &DeclaredFile, style: PrintStyle, is_sorted: bool) -> String {
+    let is_edition = declared.edition().is_some();
     let mut printer = Printer {
+        declared,
         out: String::new(),
         depth: 0,
+        style,
         is_sorted,
-        is_proto2: file.syntax() == Syntax::Proto2,
+        is_edition,
+        is_proto2: !is_edition && declared.file.syntax() == Syntax::Proto2,
         groups: HashSet::new(),
     };
-    printer.file(file);
+    printer.file(&declared.file);
     printer.out
 }
 
-struct Printer {
+struct Printer<'d> {
+    declared: &'d DeclaredFile,
     out: String,
     depth: usize,
+    style: PrintStyle,
     is_sorted: bool,
+    is_edition: bool,
     is_proto2: bool,
     /// Those that were printed. A descriptor may use a group twice, or within itself.
     groups: HashSet<String>,
 }
 
-impl Printer {
+impl Printer<'_> {
     fn file(&mut self, file: &FileDescriptor) {
-        let version = if self.is_proto2 { 2 } else { 3 };
-        self.line(&format!("syntax = \"proto{version}\";"));
+        self.line(&match self.declared.edition() {
+            Some(edition) => format!("edition = \"{}\";", edition.name),
+            None if self.is_proto2 => "syntax = \"proto2\";".to_owned(),
+            None => "syntax = \"proto3\";".to_owned(),
+        });
         if !file.package_name().is_empty() {
             self.line(&format!("package {};", file.package_name()));
         }
@@ -48,20 +70,24 @@ impl Printer {
             .public_dependencies()
             .map(|it| it.name().to_owned())
             .collect();
-        let imports = file
-            .dependencies()
-            .map(|it| match public.contains(it.name()) {
-                true => format!("import public {};", quoted(it.name())),
-                false => format!("import {};", quoted(it.name())),
-            });
+        let imports = file.dependencies().map(|import| {
+            let keyword = match import.name() {
+                name if public.contains(name) => "import public",
+                name if self.declared.option_imports.contains(name) => "import option",
+                _ => "import",
+            };
+            format!("{keyword} {};", quoted(import.name()))
+        });
         let mut imports: Vec<_> = imports.collect();
         if self.is_sorted {
             imports.sort();
         }
+        // protoc requires these after all other imports.
+        imports.sort_by_key(|import| import.starts_with("import option"));
         for import in imports {
             self.line(&import);
         }
-        self.options(&file.options());
+        self.options("", &file.options());
         let of_extensions = groups_of(file.extensions());
         for message in file
             .messages()
@@ -79,22 +105,18 @@ impl Printer {
     }
 
     fn message(&mut self, message: &MessageDescriptor) {
-        self.open(&format!("message {}", message.name()));
+        self.open_type(message.full_name(), &format!("message {}", message.name()));
         self.body(message);
         self.close();
     }
 
     fn body(&mut self, message: &MessageDescriptor) {
-        self.options(&message.options());
-        self.reserved(
-            message.reserved_ranges().map(|it| inclusive(&it)),
-            "reserved",
-        );
+        self.options(message.full_name(), &message.options());
+        self.reserved(message.reserved_ranges().map(|it| inclusive(&it)));
         self.reserved_names(message.reserved_names());
-        self.reserved(
-            message.extension_ranges().map(|it| inclusive(&it)),
-            "extensions",
-        );
+        for range in message.extension_ranges() {
+            self.extension_range(message, inclusive(&range));
+        }
         let declared = message.descriptor_proto().field.iter();
         let declared = declared.filter_map(|it| message.get_field_by_name(it.name()));
         let fields: Vec<_> = match self.is_sorted {
@@ -146,7 +168,7 @@ impl Printer {
             fields.sort_by_key(FieldDescriptor::number);
         }
         self.open(&format!("oneof {}", oneof.name()));
-        self.options(&oneof.options());
+        self.options(oneof.full_name(), &oneof.options());
         for field in &fields {
             self.field(field, true);
         }
@@ -155,7 +177,7 @@ impl Printer {
 
     fn field(&mut self, field: &FieldDescriptor, is_in_oneof: bool) {
         let proto = field.field_descriptor_proto();
-        let mut options = options_of(&field.options());
+        let mut options = self.all_options(field.full_name(), &field.options());
         if field.json_name() != camel_case(field.name()) {
             options.insert(0, format!("json_name = {}", quoted(field.json_name())));
         }
@@ -169,7 +191,7 @@ impl Printer {
                 let (name, number, options) = (field.name(), field.number(), bracketed(&options));
                 self.line(&format!("map<{key}, {value}> {name} = {number}{options};"));
             }
-            kind => self.declaration(proto, &kind, is_in_oneof, options),
+            kind => self.declaration(field.full_name(), proto, &kind, is_in_oneof, options),
         }
     }
 
@@ -178,8 +200,9 @@ impl Printer {
             "extend .{}",
             extension.containing_message().full_name()
         ));
-        let options = options_of(&extension.options());
+        let options = self.all_options(extension.full_name(), &extension.options());
         self.declaration(
+            extension.full_name(),
             extension.field_descriptor_proto(),
             &extension.kind(),
             false,
@@ -190,6 +213,7 @@ impl Printer {
 
     fn declaration(
         &mut self,
+        full_name: &str,
         field: &FieldDescriptorProto,
         kind: &Kind,
         is_in_oneof: bool,
@@ -208,7 +232,10 @@ impl Printer {
             Kind::Bytes => format!("default = \"{value}\""),
             _ => format!("default = {value}"),
         });
-        options.splice(..0, default);
+        let written = self
+            .exact(full_name)
+            .and_then(|written| written.default.clone());
+        options.splice(..0, written.or(default));
         let end = format!("= {}{}", field.number(), bracketed(&options));
         match kind {
             Kind::Message(group)
@@ -229,18 +256,16 @@ impl Printer {
     }
 
     fn enumeration(&mut self, item: &EnumDescriptor) {
-        self.open(&format!("enum {}", item.name()));
-        self.options(&item.options());
+        self.open_type(item.full_name(), &format!("enum {}", item.name()));
+        self.options(item.full_name(), &item.options());
         let ranges = item.reserved_ranges();
-        self.reserved(
-            ranges.map(|it| i64::from(*it.start())..=i64::from(*it.end())),
-            "reserved",
-        );
+        self.reserved(ranges.map(|it| i64::from(*it.start())..=i64::from(*it.end())));
         self.reserved_names(item.reserved_names());
         // In their order, since the first one is the default.
         let declared = item.enum_descriptor_proto().value.iter();
         for value in declared.filter_map(|it| item.get_value_by_name(it.name())) {
-            let options = bracketed(&options_of(&value.options()));
+            let name = joined(item.full_name(), value.name());
+            let options = bracketed(&self.all_options(&name, &value.options()));
             self.line(&format!("{} = {}{options};", value.name(), value.number()));
         }
         self.close();
@@ -248,7 +273,7 @@ impl Printer {
 
     fn service(&mut self, service: &ServiceDescriptor) {
         self.open(&format!("service {}", service.name()));
-        self.options(&service.options());
+        self.options(service.full_name(), &service.options());
         let side = |is_stream, message: MessageDescriptor| match is_stream {
             true => format!("(stream .{})", message.full_name()),
             false => format!("(.{})", message.full_name()),
@@ -257,28 +282,85 @@ impl Printer {
             let input = side(method.is_client_streaming(), method.input());
             let output = side(method.is_server_streaming(), method.output());
             self.open(&format!("rpc {}{input} returns {output}", method.name()));
-            self.options(&method.options());
+            self.options(method.full_name(), &method.options());
             self.close();
         }
         self.close();
     }
 
-    fn reserved(&mut self, ranges: impl Iterator<Item = RangeInclusive<i64>>, word: &str) {
-        for range in ranges {
-            self.line(&match range.into_inner() {
-                (first, last) if first == last => format!("{word} {first};"),
-                (first, last) => format!("{word} {first} to {last};"),
-            });
-        }
+    fn reserved(&mut self, ranges: impl Iterator<Item = RangeInclusive<i64>>) {
+        ranges.for_each(|range| self.line(&format!("reserved {};", numbers(range))));
+    }
+
+    fn extension_range(&mut self, message: &MessageDescriptor, range: RangeInclusive<i64>) {
+        // The library does not give the compiled options of a range.
+        let written = self.exact(&range_name(message.full_name(), *range.start()));
+        let options =
+            written.map(|written| [&written.compiled[..], &written.undeclared[..]].concat());
+        let options = bracketed(&options.unwrap_or_default());
+        self.line(&format!("extensions {}{options};", numbers(range)));
     }
 
     fn reserved_names<'n>(&mut self, names: impl Iterator<Item = &'n str>) {
-        names.for_each(|name| self.line(&format!("reserved {};", quoted(name))));
+        for name in names {
+            let name = if self.is_edition {
+                name.to_owned()
+            } else {
+                quoted(name)
+            };
+            self.line(&format!("reserved {name};"));
+        }
     }
 
-    fn options(&mut self, options: &DynamicMessage) {
-        for option in options_of(options) {
+    fn options(&mut self, element: &str, compiled: &DynamicMessage) {
+        for option in self.all_options(element, compiled) {
             self.line(&format!("option {option};"));
+        }
+    }
+
+    /// The compiled and the undeclared options of an element, each as `name = value`.
+    fn all_options(&self, element: &str, compiled: &DynamicMessage) -> Vec<String> {
+        let mut all = options_of(compiled, self.is_edition);
+        let is_custom = |option: &String| linking_of(option) != OptionLinking::Standard;
+        if let Some(written) = self
+            .exact(element)
+            .filter(|written| loses_number(&written.compiled, &all))
+        {
+            all.retain(|option| !is_custom(option));
+            all.extend(
+                written
+                    .compiled
+                    .iter()
+                    .filter(|option| is_custom(option))
+                    .cloned(),
+            );
+        }
+        let first_sorted = if self.style == PrintStyle::Exact {
+            0
+        } else {
+            all.len()
+        };
+        if let Some(written) = self.declared.options.get(element) {
+            all.extend_from_slice(&written.undeclared);
+        }
+        if self.is_sorted {
+            all[first_sorted..].sort_by(|left, right| sort_name(left).cmp(sort_name(right)));
+        }
+        all
+    }
+
+    fn exact(&self, element: &str) -> Option<&WrittenOptions> {
+        let written = self.declared.options.get(element);
+        written.filter(|_| self.style == PrintStyle::Exact)
+    }
+
+    fn open_type(&mut self, full_name: &str, head: &str) {
+        match self
+            .exact(full_name)
+            .and_then(|written| written.visibility.clone())
+        {
+            Some(visibility) => self.open(&format!("{visibility} {head}")),
+            None => self.open(head),
         }
     }
 
@@ -311,8 +393,31 @@ fn groups_of(extensions: impl Iterator<Item = ExtensionDescriptor>) -> HashSet<S
     groups.filter_map(name).collect()
 }
 
-/// Each as `name = value`; one that is repeated once for each value.
-fn options_of(options: &DynamicMessage) -> Vec<String> {
+/// Whether the printed options lack a number of the written ones, or spell it differently.
+fn loses_number(written: &[String], printed: &[String]) -> bool {
+    fn numbers_in(options: &[String]) -> impl Iterator<Item = &str> {
+        let all = options.iter().flat_map(|option| tokens(option));
+        all.filter(Token::is_number).map(|token| token.text)
+    }
+    let kept: HashSet<_> = numbers_in(printed).collect();
+    numbers_in(written).any(|number| !kept.contains(number))
+}
+
+/// The name of an option up to its first `)`. The values of a repeated option have the same one, and so keep their order.
+fn sort_name(option: &str) -> &str {
+    let name = option.trim_start_matches(['(', '.']);
+    name.split([')', ' ']).next().unwrap_or_default()
+}
+
+fn numbers(range: RangeInclusive<i64>) -> String {
+    match range.into_inner() {
+        (first, last) if first == last => first.to_string(),
+        (first, last) => format!("{first} to {last}"),
+    }
+}
+
+/// Each as `name = value`; one that is repeated once for each value. In an edition each feature is an option of its own.
+fn options_of(options: &DynamicMessage, is_edition: bool) -> Vec<String> {
     let own = options
         .fields()
         .map(|(it, value)| (it.name().to_owned(), it.kind(), value));
@@ -321,6 +426,14 @@ fn options_of(options: &DynamicMessage) -> Vec<String> {
         .map(|(it, value)| (format!("(.{})", it.full_name()), it.kind(), value));
     let mut all = Vec::new();
     for (name, kind, value) in own.chain(added) {
+        if let Some(features) = value
+            .as_message()
+            .filter(|_| is_edition && name == "features")
+        {
+            let features = options_of(features, false).into_iter();
+            all.extend(features.map(|feature| format!("features.{feature}")));
+            continue;
+        }
         let values = value.as_list().unwrap_or(std::slice::from_ref(value));
         all.extend(
             values
