@@ -9,6 +9,8 @@ use md5::{Digest as _, Md5};
 use schemas::Format;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::quoted;
+
 /// The property of metadata that names the version.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 
@@ -36,6 +38,7 @@ pub(crate) struct Content {
 pub(crate) struct Reference {
     pub(crate) name: String,
     pub(crate) subject: String,
+    #[serde(deserialize_with = "quoted::required")]
     pub(crate) version: i32,
 }
 
@@ -99,7 +102,7 @@ struct Rule {
     on_success: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     on_failure: Option<String>,
-    #[serde(deserialize_with = "or_empty")]
+    #[serde(deserialize_with = "quoted::or_false")]
     disabled: bool,
 }
 
@@ -132,6 +135,14 @@ impl Content {
 
     pub(crate) fn type_name(&self) -> &str {
         self.schema_type.as_deref().unwrap_or(Format::Avro.name())
+    }
+
+    /// Whether the schema is written in JSON.
+    pub(crate) fn is_json_text(&self) -> bool {
+        matches!(
+            Format::named(self.type_name()),
+            Some(Format::Avro | Format::Json)
+        )
     }
 
     pub(crate) fn property(&self, name: &str) -> Option<&str> {

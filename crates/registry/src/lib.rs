@@ -12,10 +12,12 @@ mod api;
 mod call;
 mod content;
 mod merge;
+mod quoted;
 mod record;
 mod settings;
 mod state;
 mod subject;
+mod usage;
 
 pub use api::{Decision, decide};
 pub use call::{BODY_BYTES_MAX, Bundle, Call, Reply};

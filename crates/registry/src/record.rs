@@ -62,6 +62,13 @@ pub(crate) struct SchemaValue {
     pub(crate) content: Content,
     #[serde(default)]
     pub(crate) deleted: bool,
+    /// Only Raudal writes this field, and only where a number could have been rounded.
+    #[serde(
+        default,
+        rename = "exactNumbers",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub(crate) has_exact_numbers: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

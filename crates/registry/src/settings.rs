@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::content::{Metadata, RuleSet};
+use crate::quoted;
 
 /// With which earlier versions a new one is compared, and in which direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,7 +61,10 @@ pub(crate) struct Config {
     /// Another subject that this one stands for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) alias: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "quoted::optional"
+    )]
     pub(crate) normalize: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) compatibility_level: Option<Level>,

@@ -10,6 +10,7 @@ use crate::content::Content;
 use crate::record::{Association, AssociationKey, Key, Record, SchemaValue};
 use crate::settings::{Config, Mode};
 use crate::subject::{self, GLOBAL};
+use crate::usage::PrincipalUsage;
 
 /// About what an entry takes in the maps besides its text.
 const ENTRY_BYTES: usize = 400;
@@ -30,6 +31,7 @@ pub struct State {
     pub(crate) associations: BTreeMap<AssociationKey, Association>,
     /// About the memory that all of it takes.
     pub(crate) size_bytes: usize,
+    pub(crate) usage: PrincipalUsage,
 }
 
 #[derive(Clone, Debug)]
@@ -39,6 +41,8 @@ pub(crate) struct Version {
     pub(crate) id: i32,
     /// Softly: its id still leads to the schema.
     pub(crate) is_deleted: bool,
+    /// Whether its numbers are known to be as they were registered. Raudal 0.2.0 and other registries rewrite them.
+    pub(crate) has_exact_numbers: bool,
     pub(crate) stored: Arc<Stored>,
 }
 
@@ -47,8 +51,8 @@ pub(crate) struct Version {
 pub(crate) struct Stored {
     pub(crate) content: Content,
     pub(crate) guid: u128,
-    /// Its text as this registry would write it, where another one has written it differently.
-    pub(crate) rewritten: OnceLock<Option<String>>,
+    /// Its [rounded text](schemas::Schema::rounded), where that differs from the stored one.
+    pub(crate) rounded: OnceLock<Option<String>>,
 }
 
 #[derive(Debug, Default)]
@@ -63,7 +67,12 @@ pub(crate) struct Context {
 impl State {
     /// Applies a committed record. Returns false for one that it skips: other registries have kinds of their own.
     pub fn replay(&mut self, key: &[u8], value: Option<&[u8]>) -> bool {
-        self.apply(key, value).is_some()
+        let before = self.size_bytes;
+        let is_applied = self.apply(key, value).is_some();
+        if is_applied {
+            self.usage.replay(key, value, before, self.size_bytes);
+        }
+        is_applied
     }
 
     fn apply(&mut self, key: &[u8], value: Option<&[u8]>) -> Option<()> {
@@ -146,7 +155,7 @@ impl State {
                 Arc::new(Stored {
                     guid: value.content.guid(),
                     content: value.content,
-                    rewritten: OnceLock::new(),
+                    rounded: OnceLock::new(),
                 })
             });
         let version = Version {
@@ -154,6 +163,7 @@ impl State {
             number,
             id,
             is_deleted: value.deleted,
+            has_exact_numbers: value.has_exact_numbers,
             stored,
         };
         let context = self.context_mut(context_name);
@@ -314,6 +324,7 @@ impl Version {
             id: self.id,
             content: self.stored.content.clone(),
             deleted,
+            has_exact_numbers: self.has_exact_numbers,
         };
         Key::Schema { subject, version }.with(value)
     }

@@ -1,3 +1,5 @@
+mod input;
+
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;

@@ -4,7 +4,7 @@
 
 use md5::{Digest as _, Md5};
 use schemas::wire::SchemaId;
-use security::acl::Operation;
+use security::acl::{Operation, ResourceKind};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use super::delete;
 use super::register::{self, Submitted};
 use super::request::{Request, Routed, no_content, no_route};
 use crate::record::{Association, AssociationKey, Key, Lifecycle, TENANT};
-use crate::{Reply, subject};
+use crate::{Reply, quoted, subject};
 
 const TOPIC: &str = "topic";
 /// In a path it stands for every namespace.
@@ -34,8 +34,10 @@ struct Part {
     subject: Option<String>,
     association_type: Option<String>,
     lifecycle: Option<Lifecycle>,
+    #[serde(default, deserialize_with = "quoted::optional")]
     frozen: Option<bool>,
     schema: Option<Submitted>,
+    #[serde(default, deserialize_with = "quoted::optional")]
     normalize: Option<bool>,
 }
 
@@ -95,6 +97,16 @@ fn list(request: &Request<'_>, is_meant: impl Fn(&Association) -> bool) -> Reply
 }
 
 fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
+    // The topic is named in the body, so only this much can be checked before the body is parsed.
+    if !request
+        .guard
+        .may_with_any(Operation::AlterConfigs, ResourceKind::Topic)
+    {
+        return Err(Reply::error(
+            40301,
+            "This needs the permission AlterConfigs on a topic",
+        ));
+    }
     let mut wanted: Wanted = request.body()?;
     wanted.resource_id = id.map(str::to_owned).or(wanted.resource_id);
     let names = [&wanted.resource_name, &wanted.resource_namespace];

@@ -11,16 +11,18 @@ mod settings;
 mod subjects;
 
 use schemas::Format;
-use security::acl::Guard;
+use security::acl::{Guard, Operation};
 use serde_json::json;
 
 use self::request::{Request, Routed};
-use crate::{Call, Record, Reply, State, subject};
+use crate::{Call, Record, Reply, State, subject, usage};
 
 /// Of a key and its value. Mirrors and other registries have Kafka's default limit of 1,048,588 bytes for a batch.
 const RECORD_BYTES_MAX: usize = 1_000_000;
 /// The leader keeps the state in memory.
 const STATE_BYTES_MAX: usize = 256 << 20;
+/// What one principal may fill of that, unless it has `AlterConfigs` on the cluster.
+const PRINCIPAL_BYTES_MAX: usize = 64 << 20;
 
 /// What follows from a call.
 #[derive(Debug)]
@@ -42,6 +44,7 @@ pub fn decide(state: &State, call: &Call, guard: Guard<'_>) -> Decision {
     };
     let mut request = Request::new(state, call, guard, subject::context_named(context));
     let routed = route(&mut request, path).and_then(|reply| {
+        charge(&mut request)?;
         check_size(state, call, &request.records)?;
         Ok(reply)
     });
@@ -90,6 +93,26 @@ fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
         (_, ["associations", rest @ ..]) => associations::route(request, rest),
         _ => Err(request::no_route()),
     }
+}
+
+/// Applies the quota of the caller to the records that were decided.
+fn charge(request: &mut Request<'_>) -> Result<(), Reply> {
+    let has_quota = !request.records.is_empty() && !request.may(Operation::AlterConfigs, "");
+    let Some(principal) = request.guard.principal().filter(|_| has_quota) else {
+        return Ok(());
+    };
+    let is_full = request.state.usage.bytes_of(principal.as_str()) >= PRINCIPAL_BYTES_MAX;
+    if is_full && request.call.method != "DELETE" {
+        let megabytes = PRINCIPAL_BYTES_MAX >> 20;
+        let message = format_args!(
+            "{principal} has used its quota of {megabytes} MiB in the registry; delete some of its versions permanently"
+        );
+        return Err(Reply::error(42205, message));
+    }
+    for record in &mut request.records {
+        usage::charge_to(principal.as_str(), record);
+    }
+    Ok(())
 }
 
 fn check_size(state: &State, call: &Call, records: &[Record]) -> Result<(), Reply> {

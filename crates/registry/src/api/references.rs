@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use schemas::{Dependency, Format, Schema};
+use schemas::{Dependency, Format, Schema, json_text};
 
 use super::request::{Request, Routed, invalid_schema};
 use crate::content::Content;
@@ -15,6 +15,31 @@ const DEPTH_MAX: usize = 50;
 /// Of all that one schema refers to, directly or not.
 const COUNT_MAX: usize = 500;
 const BYTES_MAX: usize = 4 << 20;
+/// A new schema in JSON may have this many values with its references, and one more for each [`BYTES_PER_VALUE`] of text.
+const FREE_VALUES: usize = 10_000;
+const BYTES_PER_VALUE: usize = 8;
+
+/// Refuses a new schema whose JSON tree would be out of proportion to its text. Stored schemas are not checked.
+pub(super) fn check_density(state: &State, content: &Content, context: &str) -> Routed<()> {
+    if !content.is_json_text() {
+        return Ok(());
+    }
+    let dependencies = dependencies(state, content, context)?;
+    let texts = || {
+        dependencies
+            .iter()
+            .map(|other| &*other.text)
+            .chain([&*content.schema])
+    };
+    let count: usize = texts().map(json_text::value_count).sum();
+    let most = FREE_VALUES + texts().map(str::len).sum::<usize>() / BYTES_PER_VALUE;
+    if count > most {
+        return Err(invalid_schema(format_args!(
+            "it has {count} JSON values, and a schema of its size may have {most}"
+        )));
+    }
+    Ok(())
+}
 
 /// Parses the schema of a subject in this context, at the request's expense.
 pub(super) fn parse(request: &mut Request<'_>, content: &Content, context: &str) -> Routed<Schema> {

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use schemas::Schema;
+use schemas::{Format, json_text};
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::json;
@@ -16,7 +16,7 @@ use crate::content::{Content, Layered, Metadata, RuleSet, VERSION_PROPERTY};
 use crate::record::{Key, Lifecycle, TENANT};
 use crate::settings::{Config, Mode};
 use crate::state::{Stored, Version};
-use crate::{Reply, subject};
+use crate::{Reply, quoted, subject};
 
 /// Refused before it is parsed.
 const SCHEMA_BYTES_MAX: usize = 1_000_000;
@@ -27,19 +27,22 @@ pub(super) struct Submitted {
     #[serde(flatten)]
     content: Content,
     /// Only in the mode `IMPORT`.
+    #[serde(default, deserialize_with = "quoted::optional")]
     id: Option<i32>,
+    #[serde(default, deserialize_with = "quoted::optional")]
     version: Option<i32>,
 }
 
 pub(super) fn register(request: &mut Request<'_>, name: &str) -> Routed {
-    let (subject, submitted) = (request.subject(name), request.body()?);
-    let is_normalised = request.call.is_set("normalize");
+    let subject = request.subject(name);
+    admit(request, &subject)?;
+    let (submitted, is_normalised) = (request.body()?, request.call.is_set("normalize"));
     let version = under(request, &subject, submitted, is_normalised)?;
     Ok(Reply::json(entity(&version)))
 }
 
 pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
-    let (subject, submitted) = (request.subject_anywhere(name), request.body::<Submitted>()?);
+    let subject = request.subject_anywhere(name);
     let with_deleted = request.call.is_set("deleted");
     if !request
         .state
@@ -48,14 +51,16 @@ pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
     {
         request.require(Operation::Describe, &subject)?;
     }
+    let submitted: Submitted = request.body()?;
     request.require_versions(&subject, with_deleted)?;
-    let (content, _) = prepare(
-        request,
-        &subject,
-        submitted.content,
-        request.call.is_set("normalize"),
-    )?;
-    match existing(request, &subject, &content, with_deleted) {
+    let is_normalised = normalises(request, &subject, request.call.is_set("normalize"));
+    let candidate = prepare(request, &subject, submitted.content, is_normalised)?;
+    let search = VersionSearch {
+        with_deleted,
+        is_normalised,
+        needs_exact_numbers: false,
+    };
+    match existing(request, &subject, &candidate, search) {
         Some(version) => formatted(request, version).map(Reply::json),
         None => Err(Reply::error(40403, "Schema not found")),
     }
@@ -63,8 +68,9 @@ pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
 
 /// Whether a schema could follow one version, or those that the subject's level names.
 pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) -> Routed {
-    let (subject, submitted) = (request.subject(name), request.body::<Submitted>()?);
+    let subject = request.subject(name);
     request.require(Operation::Describe, &subject)?;
+    let submitted: Submitted = request.body()?;
     let live = request.state.live(&subject);
     let earlier: Vec<_> =
         match number.map(parse_version).transpose()? {
@@ -82,7 +88,7 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
         };
     let is_verbose = request.call.is_set("verbose");
     let reasons = match prepare(request, &subject, submitted.content, false) {
-        Ok((content, schema)) => {
+        Ok(Candidate { content, schema }) => {
             let content = inherit(request, &subject, content);
             compatibility::reasons(
                 request,
@@ -101,13 +107,8 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
     Ok(Reply::json(verdict))
 }
 
-/// The version that has this schema, which is a new one unless there is one already.
-pub(super) fn under(
-    request: &mut Request<'_>,
-    subject: &str,
-    submitted: Submitted,
-    is_normalised: bool,
-) -> Routed<Version> {
+/// The checks of a registration that need no body.
+fn admit(request: &Request<'_>, subject: &str) -> Routed<()> {
     if !subject::is_valid(subject) || subject::split(subject).1.is_empty() {
         return Err(invalid_subject());
     }
@@ -119,11 +120,23 @@ pub(super) fn under(
     {
         request.require(Operation::Write, subject)?;
     }
+    Ok(())
+}
+
+/// The version that has this schema, which is a new one unless there is one already.
+pub(super) fn under(
+    request: &mut Request<'_>,
+    subject: &str,
+    submitted: Submitted,
+    is_normalised: bool,
+) -> Routed<Version> {
+    admit(request, subject)?;
     let (id, number) = (
         submitted.id.filter(|it| *it >= 0),
         submitted.version.filter(|it| *it != 0),
     );
-    let (content, schema) = prepare(request, subject, submitted.content, is_normalised)?;
+    let is_normalised = normalises(request, subject, is_normalised);
+    let candidate = prepare(request, subject, submitted.content, is_normalised)?;
     let latest = request.state.live(subject).next_back().map(|it| it.number);
     let is_meant = |it: &&Version| {
         id.is_none_or(|id| id == it.id)
@@ -131,9 +144,16 @@ pub(super) fn under(
                 Some(it.number) == if wanted < 0 { latest } else { Some(wanted) }
             })
     };
-    if let Some(version) = existing(request, subject, &content, false).filter(is_meant) {
+    let search = VersionSearch {
+        with_deleted: false,
+        is_normalised,
+        // The serializers of Avro and Protobuf send numbers as their libraries print them, and must not add a version.
+        needs_exact_numbers: candidate.schema.format() == Format::Json,
+    };
+    if let Some(version) = existing(request, subject, &candidate, search).filter(is_meant) {
         return Ok(version.clone());
     }
+    let Candidate { content, schema } = candidate;
     request.require(Operation::Write, subject)?;
     request.require_writable(subject)?;
     let next = request
@@ -168,13 +188,17 @@ pub(super) fn under(
     }
 }
 
+fn normalises(request: &Request<'_>, subject: &str, is_asked_for: bool) -> bool {
+    is_asked_for || request.state.config_of(subject).normalize == Some(true)
+}
+
 /// Parses the schema, and returns it in the form in which it is stored.
 fn prepare(
     request: &mut Request<'_>,
     subject: &str,
     mut content: Content,
     is_normalised: bool,
-) -> Routed<(Content, Schema)> {
+) -> Routed<Candidate> {
     let (state, context) = (request.state, subject::split(subject).0);
     if content.schema.len() >= SCHEMA_BYTES_MAX {
         return Err(too_large());
@@ -208,16 +232,16 @@ fn prepare(
                 )),
             })?;
     }
+    references::check_density(state, &content, context)?;
     let schema = references::parse(request, &content, context)?;
     // An import keeps the text, so that the schema keeps its GUID.
     if state.mode_of(subject) != Mode::Import {
-        let is_normalised = is_normalised || state.config_of(subject).normalize == Some(true);
         content.schema = schema.canonical(is_normalised).into();
         if is_normalised {
             content.references.sort();
         }
     }
-    Ok((content, schema))
+    Ok(Candidate { content, schema })
 }
 
 /// With the metadata and rules that the subject's latest version and its settings give it.
@@ -255,27 +279,55 @@ fn inherit(request: &Request<'_>, subject: &str, mut content: Content) -> Conten
     content
 }
 
-/// The newest version of the subject that has this content, as it is or as it would be stored.
+#[derive(Clone, Copy)]
+struct VersionSearch {
+    with_deleted: bool,
+    is_normalised: bool,
+    /// Whether a version with exact numbers counts only if they are spelled in the same way.
+    needs_exact_numbers: bool,
+}
+
+/// The newest version of the subject that has the candidate's text, or else the newest one with an equivalent text.
 fn existing<'a>(
     request: &mut Request<'a>,
     subject: &str,
-    content: &Content,
-    with_deleted: bool,
+    candidate: &Candidate,
+    search: VersionSearch,
 ) -> Option<&'a Version> {
-    let (state, inherited) = (request.state, inherit(request, subject, content.clone()));
-    let mut versions = state
+    let content = &candidate.content;
+    let inherited = inherit(request, subject, content.clone());
+    let is_possible = |version: &&Version| {
+        let stored = &version.stored.content;
+        (search.with_deleted || !version.is_deleted)
+            && (&stored.schema_type, &stored.references)
+                == (&content.schema_type, &content.references)
+            && (has_contract_of(stored, content) || has_contract_of(stored, &inherited))
+    };
+    let versions: Vec<_> = request
+        .state
         .versions(subject)
         .rev()
-        .filter(|it| with_deleted || !it.is_deleted);
-    versions.find(|version| {
-        let stored = &version.stored.content;
-        (&stored.schema_type, &stored.references) == (&content.schema_type, &content.references)
-            && [content, &inherited]
-                .iter()
-                .any(|it| has_contract_of(stored, it))
-            && (stored.schema == content.schema
-                || rewritten(request, version) == Some(&content.schema))
-            && request.may_read(version)
+        .filter(is_possible)
+        .collect();
+    let is_same = |version: &&Version| {
+        version.stored.content.schema == content.schema && request.may_read(version)
+    };
+    let same = versions.iter().copied().find(is_same);
+    if same.is_some() || versions.is_empty() {
+        return same;
+    }
+    let wanted = candidate.schema.rounded(search.is_normalised);
+    let former = content
+        .is_json_text()
+        .then(|| json_text::rounded_as_by_0_2(&content.schema));
+    versions.into_iter().find(|version| {
+        let is_equivalent = if version.has_exact_numbers {
+            !search.needs_exact_numbers && rounded(request, version) == wanted
+        } else {
+            let stored = rounded(request, version);
+            stored == wanted || Some(stored) == former.as_deref()
+        };
+        is_equivalent && request.may_read(version)
     })
 }
 
@@ -287,17 +339,17 @@ fn has_contract_of(stored: &Content, wanted: &Content) -> bool {
         && version.is_none_or(|_| stored.property(VERSION_PROPERTY) == version)
 }
 
-/// Another registry may have stored the same schema in other words.
-fn rewritten<'v>(request: &mut Request<'_>, version: &'v Version) -> Option<&'v str> {
+/// The [rounded text](schemas::Schema::rounded) of a version, whose stored text another registry may have written differently.
+fn rounded<'v>(request: &mut Request<'_>, version: &'v Version) -> &'v str {
     let stored = &version.stored;
-    let rewritten = stored.rewritten.get_or_init(|| {
+    let rounded = stored.rounded.get_or_init(|| {
         // It is done once for each schema, so it does not count against this request.
         let budget = std::mem::replace(&mut request.budget, schemas::Budget::new(usize::MAX));
         let parsed = references::parse_stored(request, version);
         request.budget = budget;
-        Some(parsed.ok()?.canonical(false)).filter(|it| **it != *stored.content.schema)
+        Some(parsed.ok()?.rounded(false)).filter(|text| **text != *stored.content.schema)
     });
-    rewritten.as_deref()
+    rounded.as_deref().unwrap_or(&stored.content.schema)
 }
 
 fn evolve(
@@ -406,10 +458,14 @@ fn write(
         number,
         id,
         is_deleted: false,
+        // An imported text comes from a registry that may have rounded it.
+        has_exact_numbers: request.state.mode_of(subject) != Mode::Import
+            && content.is_json_text()
+            && json_text::has_inexact_number(&content.schema),
         stored: Arc::new(Stored {
             guid: content.guid(),
             content,
-            rewritten: OnceLock::new(),
+            rounded: OnceLock::new(),
         }),
     };
     request.given_id = request.given_id.max(id);

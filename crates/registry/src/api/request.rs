@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use schemas::Budget;
 use schemas::wire::SchemaId;
+use schemas::{Budget, json_text};
 use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
 use crate::settings::Mode;
@@ -18,6 +18,8 @@ use crate::{Call, Record, Reply, State, subject};
 
 /// For parsing and comparing schemas: about a second.
 const STEPS: usize = 10_000_000;
+/// In a body, where the schema is one string. A value of two bytes may take hundreds in memory.
+const BODY_VALUES_MAX: usize = 10_000;
 
 /// A refusal is a reply, too.
 pub(super) type Routed<T = Reply> = Result<T, Reply>;
@@ -25,7 +27,7 @@ pub(super) type Routed<T = Reply> = Result<T, Reply>;
 pub(super) struct Request<'a> {
     pub(super) state: &'a State,
     pub(super) call: &'a Call,
-    guard: Guard<'a>,
+    pub(super) guard: Guard<'a>,
     /// Of the subjects that name none.
     pub(super) context: String,
     pub(super) budget: Budget,
@@ -47,15 +49,23 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Parses the body. Callers check rights first. As in Confluent's registry, a number or a boolean may stand for a
+    /// string: all of them are quoted here, and the other fields are read by [`crate::quoted`].
     pub(super) fn body<T: DeserializeOwned>(&self) -> Routed<T> {
-        let body = serde_json::from_str(self.call.body.trim_start_matches('\u{feff}'));
-        body.map_err(|error| {
+        let unexpected = |error: serde_json::Error| {
             let code = if error.is_data() { 422 } else { 400 };
             Reply::error(
                 code,
                 format_args!("The body is not the expected JSON: {error}"),
             )
-        })
+        };
+        let body = self.call.body.trim_start_matches('\u{feff}');
+        serde_json::from_str::<IgnoredAny>(body).map_err(unexpected)?;
+        if json_text::value_count(body) > BODY_VALUES_MAX {
+            let message = format_args!("The body has more than {BODY_VALUES_MAX} JSON values");
+            return Err(Reply::error(422, message));
+        }
+        serde_json::from_str(&json_text::with_quoted_scalars(body)).map_err(unexpected)
     }
 
     /// The subject that a name stands for: in its context, and followed if it is an alias.
