@@ -4,6 +4,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use schemas::json_text::without_comments;
 use serde_json::{Value, json};
 
 use crate::failure::{Failure, Result};
@@ -11,6 +12,13 @@ use crate::text_file::{self, NotUnicode};
 
 /// The largest schema in UTF-16.
 const FILE_BYTES_MAX: u64 = 2_000_000;
+const LATIN_1_NAMES: [&str; 5] = [
+    "iso-8859-1",
+    "iso_8859-1",
+    "latin1",
+    "windows-1252",
+    "cp1252",
+];
 
 /// A subject, and a schema for it.
 #[derive(Debug, Args)]
@@ -60,17 +68,38 @@ fn read(path: &Path) -> Result<String, String> {
     if read.map_err(|error| error.to_string())? as u64 == FILE_BYTES_MAX {
         return Err("a schema has less than 1,000,000 bytes".to_owned());
     }
-    let text = text_file::decode(&bytes, NotUnicode::Refuse)?;
+    let text = decode(&bytes)?;
     // The registry would take an empty schema for the latest one.
     Some(text)
         .filter(|it| !it.trim().is_empty())
         .ok_or_else(|| "it is empty".to_owned())
 }
 
+/// An XML file that declares Latin-1 is converted, and then declares UTF-8.
+fn decode(bytes: &[u8]) -> Result<String, String> {
+    let unicode = text_file::decode(bytes, NotUnicode::Refuse);
+    // Windows-1252 differs from Latin-1 only in these bytes.
+    if unicode.is_ok() || bytes.iter().any(|byte| (0x80..0xa0).contains(byte)) {
+        return unicode;
+    }
+    let text = text_file::decode(bytes, NotUnicode::ReadAsLatin1)?;
+    let declaration = text.split_once("?>").map(|(declaration, _)| declaration);
+    let declaration = declaration.filter(|declaration| declaration.starts_with("<?xml"));
+    let encoding = declaration.and_then(|declaration| {
+        let (_, rest) = declaration.split_once("encoding")?;
+        rest.split(['"', '\'']).nth(1)
+    });
+    match encoding.filter(|name| LATIN_1_NAMES.contains(&name.to_ascii_lowercase().as_str())) {
+        Some(name) => Ok(text.replacen(name, "UTF-8", 1)),
+        None => unicode,
+    }
+}
+
 /// By the file's ending, else by its text. Files of Avro and of JSON Schema may both end with `.json`.
 fn guess(path: &Path, text: &str) -> Type {
     let ending = path.extension().unwrap_or_default().to_ascii_lowercase();
-    let json = serde_json::from_str::<Value>(text).unwrap_or_default();
+    let text = without_comments(text);
+    let json = serde_json::from_str::<Value>(&text).unwrap_or_default();
     let is_avro = !json.is_object()
         || ["record", "enum", "fixed", "map"]
             .iter()
@@ -101,11 +130,32 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_xml_file_is_read_in_the_encoding_that_it_declares() {
+        let text = decode(b"<?xml version='1.0' encoding='ISO-8859-1'?><a>\xf1</a>");
+        assert_eq!(
+            text.unwrap(),
+            "<?xml version='1.0' encoding='UTF-8'?><a>ñ</a>"
+        );
+        for refused in [
+            &b"<?xml version='1.0' encoding='ISO-8859-2'?><a>\xf1</a>"[..],
+            b"<a>\xf1</a>",
+        ] {
+            assert!(
+                decode(refused)
+                    .unwrap_err()
+                    .contains("save the file as UTF-8")
+            );
+        }
+    }
+
+    #[test]
     fn the_type_is_told_from_the_ending_or_the_text() {
         for (name, text, expected) in [
             ("a.AVSC", r#"{"type":"string"}"#, Type::Avro),
             ("a.json", r#"{"type":"record"}"#, Type::Avro),
             ("a.json", r#"{"type":"object"}"#, Type::Json),
+            ("a.json", "// A comment.\n{\"type\":\"object\"}", Type::Json),
+            ("-", "/* A licence. */ {\"type\":\"record\"}", Type::Avro),
             ("-", "\n<xs:schema/>", Type::Xml),
             (
                 "a.txt",
