@@ -159,3 +159,86 @@ fn csv(record: &ConsumerRecord, out: &mut Vec<u8>) {
     );
     out.extend(line.into_bytes());
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use serde_json::Value;
+
+    use super::*;
+    use crate::cmd::produce::parse_json_line;
+    use crate::template::Template;
+
+    /// Compact JSON documents with numbers in every notation, and with any strings.
+    fn document() -> impl Strategy<Value = String> {
+        let known = vec![
+            "25000000000000000001",
+            "19.90",
+            "449.49106478873813",
+            "-0",
+            "1E2",
+        ];
+        let number = prop_oneof![
+            proptest::sample::select(known).prop_map(str::to_owned),
+            r"-?(0|[1-9][0-9]{0,24})(\.[0-9]{1,20})?([eE][+-]?[0-9]{1,3})?".prop_map(String::from),
+        ];
+        (number, "(?s).{0,12}", any::<bool>()).prop_map(|(number, text, is_nested)| {
+            let text = Value::from(text);
+            if is_nested {
+                format!(r#"{{{text}:[{number},{text}]}}"#)
+            } else {
+                number
+            }
+        })
+    }
+
+    fn printed(style: Style, record: &ConsumerRecord) -> String {
+        let mut printer = Printer::new(style, false);
+        printer.print(record).expect("buffered");
+        String::from_utf8(printer.buffer).expect("UTF-8")
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(128))]
+
+        #[test]
+        fn numbers_and_strings_are_consumed_as_they_were_produced(json in document()) {
+            let line = format!(r#"{{"key": {json}, "value": {json}, "headers": {{"h": {json}}}}}"#);
+            let produced = parse_json_line(line.as_bytes()).expect("a valid line");
+            let record = ConsumerRecord {
+                topic: "t".into(),
+                partition: 0,
+                offset: 0,
+                leader_epoch: 0,
+                timestamp_ms: 0,
+                is_log_append_time: false,
+                key: produced.key,
+                value: produced.value,
+                headers: produced.headers,
+                producer_id: -1,
+                producer_epoch: -1,
+            };
+            let template = |text| {
+                printed(Style::Template(Template::parse(text).expect("a template")), &record)
+            };
+            prop_assert_eq!(template("%k %v %h{%v}"), format!("{json} {json} {json}"));
+            prop_assert_eq!(template("%v{json}"), Value::from(json.as_str()).to_string());
+
+            for style in [Style::JsonLines, Style::Json] {
+                let export = printed(style, &record);
+                let imported = parse_json_line(export.trim_start_matches('[').as_bytes());
+                let imported = imported.expect("an export");
+                prop_assert_eq!(&imported.key, &record.key);
+                prop_assert_eq!(&imported.value, &record.value);
+                prop_assert_eq!(&imported.headers, &record.headers);
+            }
+
+            let field = if json.contains('"') {
+                format!("\"{}\"", json.replace('"', "\"\""))
+            } else {
+                json
+            };
+            prop_assert_eq!(printed(Style::Csv, &record), format!("t,0,0,0,{field},{field}\n"));
+        }
+    }
+}

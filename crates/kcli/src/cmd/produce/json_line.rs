@@ -200,21 +200,8 @@ fn fields_of(fields: &Fields<'_>) -> Result<Parsed, String> {
     })
 }
 
-/// A 64-bit float represents every number with this many digits exactly.
-const SAFE_DIGITS: usize = 15;
-
-/// The canonical text of a number, so that equal keys have equal bytes. A number with more digits than a float can
-/// hold keeps its text.
-fn number_text(token: &str) -> String {
-    let mantissa = token.split(['e', 'E']).next().unwrap_or_default();
-    let digits = mantissa.bytes().filter(u8::is_ascii_digit).count();
-    match serde_json::from_str::<serde_json::Number>(token) {
-        Ok(number) if digits <= SAFE_DIGITS => number.to_string(),
-        _ => token.to_owned(),
-    }
-}
-
-/// JSON without whitespace between tokens, and with as few escapes as possible.
+/// JSON without whitespace between tokens, and with as few escapes as possible. Numbers keep their text: for a
+/// consumer that reads decimals, `19.90` is not `19.9`.
 fn compact(json: &str) -> Result<String, serde_json::Error> {
     let (mut out, mut rest) = (String::with_capacity(json.len()), json);
     while let Some(first) = rest.chars().next() {
@@ -223,13 +210,6 @@ fn compact(json: &str) -> Result<String, serde_json::Error> {
             let text = strings.next().transpose()?.unwrap_or_default();
             out.push_str(&serde_json::to_string(&text)?);
             rest = &rest[strings.byte_offset()..];
-            continue;
-        }
-        if first == '-' || first.is_ascii_digit() {
-            let is_part = |c: char| c.is_ascii_digit() || "+-.eE".contains(c);
-            let end = rest.find(|c| !is_part(c)).unwrap_or(rest.len());
-            out.push_str(&number_text(&rest[..end]));
-            rest = &rest[end..];
             continue;
         }
         if !first.is_ascii_whitespace() {
@@ -326,18 +306,18 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_is_json_keeps_long_numbers_and_no_blank() {
+    fn a_value_that_is_json_keeps_its_numbers_and_no_blank() {
         let value = r#"{"id": 12345678901234567890123, "a":1.10,"d":1e2,"n":"\u00e1"}"#;
         let line = format!(
             r#"{{"key":0.12345678901234567890,"value":{value},"headers":{{"b":1.0,"a":[1.50]}}}}"#
         );
         let parsed = parse(line.as_bytes()).expect("parses");
-        let short = r#"{"id":12345678901234567890123,"a":1.1,"d":100.0,"n":"á"}"#;
+        let short = r#"{"id":12345678901234567890123,"a":1.10,"d":1e2,"n":"á"}"#;
         assert_eq!(parsed.value, Some(short.into()));
         assert_eq!(parsed.key, Some("0.12345678901234567890".into()));
         let expected = [
             RecordHeader::new("b", Some("1.0".into())),
-            RecordHeader::new("a", Some("[1.5]".into())),
+            RecordHeader::new("a", Some("[1.50]".into())),
         ];
         assert_eq!(parsed.headers, expected);
     }
