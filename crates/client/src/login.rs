@@ -118,17 +118,21 @@ impl Login {
         if mechanism == Mechanism::OAuthBearer {
             return parts.tokens().map(Arc::new).map(Proof::Token);
         }
-        let given = |part: Option<String>, key: &str| match part {
+        let has_jaas = self.keys().any(|key| key == JAAS);
+        let given = |part: Option<String>, key: &str, option: &str| match part {
             Some(text) if text.contains('\0') => Err(format!("{key} has a NUL in it")),
             Some(text) if !text.is_empty() => Ok(text),
+            _ if has_jaas => Err(format!(
+                "{JAAS} has no {option}: add {option}=\"...\" to it, or set {key}"
+            )),
             _ => Err(format!(
                 "{key} is missing: set it, or {JAAS} as Java clients have it"
             )),
         };
         Ok(Proof::Password(Account {
             mechanism,
-            user: given(parts.user, USER)?,
-            password: given(parts.password, PASSWORD)?,
+            user: given(parts.user, USER, "username")?,
+            password: given(parts.password, PASSWORD, "password")?,
             is_delegation: parts.is_delegation,
         }))
     }
@@ -257,13 +261,18 @@ mod tests {
 
     #[test]
     fn what_is_missing_or_not_supported_is_named() {
-        let error = |values: &[_]| login(values).proof().expect_err("refused");
+        let error = |values: &[(&str, &str)]| login(values).proof().expect_err("refused");
         let kerberos = error(&[("sasl.mechanism", "GSSAPI"), (JAAS, ALICE)]);
         assert!(kerberos.contains("GSSAPI") && kerberos.contains("SCRAM-SHA-512"));
         assert!(error(&[(JAAS, ALICE)]).starts_with("sasl.mechanism is missing"));
         let halves = [("sasl.mechanism", "PLAIN"), (USER, "alice")];
         assert!(error(&halves).starts_with("sasl.password is missing"));
         assert_eq!(login(&halves).lacks_password_of().as_deref(), Some("alice"));
+        for option in ["username", "password"] {
+            let line = ALICE.replace(option, "other");
+            let lacking = error(&[("sasl.mechanism", "PLAIN"), (JAAS, &line)]);
+            assert!(lacking.starts_with(&format!("{JAAS} has no {option}")));
+        }
         let unclosed = error(&[("sasl.mechanism", "PLAIN"), (JAAS, "M password=\"hunter2;")]);
         assert!(unclosed.contains("quotation mark") && !unclosed.contains("hunter2"));
     }
