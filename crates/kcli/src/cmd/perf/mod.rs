@@ -1,6 +1,7 @@
 //! `kcli perf`: measures producing and consuming.
 
 mod consume;
+pub(crate) mod load;
 mod meter;
 mod produce;
 mod report;

@@ -1,28 +1,26 @@
 //! `kcli perf produce`.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::producer::{Compression, Receipt, Record};
+use client::producer::{Compression, Record};
 use client::{Acks, Producer};
-use lab::load::{Answers, Pace};
 use rand::RngExt as _;
 use tokio::time::Instant;
 
+use super::load::{self, LoadProducer, SentRecord};
 use super::meter::Meter;
 use super::report;
 use crate::cmd::produce::{acks, codec, rate};
 use crate::context::Context;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
-use crate::output::note;
 use crate::quantity::size_argument;
 use crate::{complete, topics, when};
 
-/// The largest number of events without an answer.
-const OPEN_MAX: usize = 200_000;
 /// The number of different payloads: enough that compression has work to do, few enough that they are made in
 /// advance.
 const PAYLOAD_COUNT: usize = 64;
@@ -79,22 +77,30 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     let producer = Producer::new(client, config)?;
     producer.learn(&produce.topic).await?;
     let mut meter = Meter::new(Some(produce.records), context)?;
-    let mut open = Open::default();
-    send_all(&produce, &producer, context, &mut open, &mut meter).await?;
-    {
-        let flushed = producer.flush();
-        tokio::pin!(flushed);
-        loop {
-            tokio::select! {
-                () = &mut flushed => break,
-                (sent, answer) = open.next() => settle(sent, answer, &mut meter, produce.size),
-            }
-        }
-    }
-    while open.open_count() > 0 {
-        let (sent, answer) = open.next().await;
-        settle(sent, answer, &mut meter, produce.size);
-    }
+    let (topic, payloads) = (
+        Arc::<str>::from(produce.topic.as_str()),
+        payloads(produce.size),
+    );
+    let until = produce
+        .duration
+        .and_then(|duration| meter.started.checked_add(duration));
+    let is_over =
+        || until.is_some_and(|until| Instant::now() >= until) || context.interrupt.is_cancelled();
+    let payloads = (0..produce.records).zip(payloads.iter().cycle());
+    let records = payloads
+        .take_while(|_| !is_over())
+        .map(|(_, payload)| Record {
+            topic: Arc::clone(&topic),
+            value: Some(payload.clone()),
+            ..Record::default()
+        });
+    let mut producer = LoadProducer::Plain(producer);
+    let count = |sent: SentRecord| {
+        meter.add(sent.size_bytes);
+        meter.add_latency(sent.at.elapsed());
+    };
+    let failed = load::send_all(&mut producer, records, produce.rate, count).await?;
+    meter.failed = failed;
     meter.finish();
     report::print("produce", &meter, context)?;
     producer.close().await;
@@ -102,57 +108,6 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
         (true, _) => Err(Failure::reported(Exit::Interrupted)),
         (false, 0) => Ok(()),
         (false, _) => Err(Failure::reported(Exit::Failed)),
-    }
-}
-
-/// When each event without an answer was sent.
-type Open = Answers<Instant>;
-
-async fn send_all(
-    produce: &Produce,
-    producer: &Producer,
-    context: &Context,
-    open: &mut Open,
-    meter: &mut Meter,
-) -> Result {
-    let payloads = payloads(produce.size);
-    let mut record = Record {
-        topic: produce.topic.as_str().into(),
-        ..Record::default()
-    };
-    let mut pace = Pace::new(produce.rate);
-    for (_, payload) in (0..produce.records).zip(payloads.iter().cycle()) {
-        let is_over = produce
-            .duration
-            .is_some_and(|max| meter.started.elapsed() >= max);
-        if is_over || context.interrupt.is_cancelled() {
-            break;
-        }
-        pace.wait().await;
-        record.value = Some(payload.clone());
-        let delivery = producer.send(&record).await?;
-        open.add(None, Instant::now(), delivery);
-        open.take_ready(|sent, answer| settle(sent, answer, meter, produce.size));
-        if open.open_count() > OPEN_MAX {
-            let (sent, answer) = open.next().await;
-            settle(sent, answer, meter, produce.size);
-        }
-    }
-    Ok(())
-}
-
-fn settle(sent: Instant, answer: client::Result<Receipt>, meter: &mut Meter, size: usize) {
-    match answer {
-        Ok(_) => {
-            meter.add(size as u64);
-            meter.add_latency(sent.elapsed());
-        }
-        Err(error) => {
-            meter.failed += 1;
-            if meter.failed == 1 {
-                note(&format!("error: {error}"));
-            }
-        }
     }
 }
 
