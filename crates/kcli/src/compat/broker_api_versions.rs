@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 
 use clap::Parser;
+use client::Admin;
 use protocol::ApiKey;
 
 use super::cluster::Cluster;
@@ -22,17 +23,20 @@ struct Options {
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    options.cluster.work(async |admin| {
-        for described in admin.describe_cluster().await?.brokers {
-            if described.is_fenced == Some(true) {
-                continue;
-            }
-            let versions = admin.api_versions(Some(described.broker.id)).await?;
-            let lines = lines(&versions.ranges).join(",\n");
-            print_text(&format!("{} -> (\n{lines}\n)\n", node::text(&described)))?;
+    options.cluster.work(print)
+}
+
+/// Prints the API versions of each live broker.
+pub(super) async fn print(admin: &Admin) -> Result {
+    for described in admin.describe_cluster().await?.brokers {
+        if described.is_fenced == Some(true) {
+            continue;
         }
-        Ok(())
-    })
+        let versions = admin.api_versions(Some(described.broker.id)).await?;
+        let lines = lines(&versions.ranges).join(",\n");
+        print_text(&format!("{} -> (\n{lines}\n)\n", node::text(&described)))?;
+    }
+    Ok(())
 }
 
 /// A line for each request that either side knows, in the order of their numbers.

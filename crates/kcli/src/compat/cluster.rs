@@ -72,6 +72,11 @@ pub(super) struct BrokersOrControllers {
 }
 
 impl BrokersOrControllers {
+    /// Whether `--bootstrap-controller` was given.
+    pub(super) fn is_to_controllers(&self) -> bool {
+        self.bootstrap_controller.is_some()
+    }
+
     /// Does something with an admin client.
     pub(super) fn work(&self, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
         let controllers = self.bootstrap_controller.clone();

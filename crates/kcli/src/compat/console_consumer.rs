@@ -16,7 +16,11 @@ use crate::failure::{Failure, Result};
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
-const FORMATTER: &str = "org.apache.kafka.tools.consumer.DefaultMessageFormatter";
+/// The default formatter, and its name in Kafka 2 and 3.
+const FORMATTERS: [&str; 2] = [
+    "org.apache.kafka.tools.consumer.DefaultMessageFormatter",
+    "kafka.tools.DefaultMessageFormatter",
+];
 /// The feature with which brokers take members of the newer protocol.
 const GROUP_FEATURE: &str = "group.version";
 /// How often to look whether a topic is there now.
@@ -33,7 +37,7 @@ struct Options {
     #[arg(long, required_unless_present = "include", conflicts_with = "include")]
     topic: Option<String>,
     /// All topics whose whole name matches
-    #[arg(long, value_name = "RE")]
+    #[arg(long, visible_alias = "whitelist", value_name = "RE")]
     include: Option<String>,
     /// Begin with the oldest event, where the group has not been yet
     #[arg(long, conflicts_with = "offset")]
@@ -164,7 +168,7 @@ impl Options {
         if let Some(class) = self
             .formatter
             .as_deref()
-            .filter(|class| *class != FORMATTER)
+            .filter(|class| !FORMATTERS.contains(class))
         {
             let failure =
                 Failure::usage(format!("--formatter {class}: no Java classes are run here"));
@@ -180,10 +184,7 @@ impl Options {
         let offset = self.offset.as_deref().map(offset).transpose()?;
         add("offset", offset.or_else(|| self.first_of_one()));
         add("partition", self.partition.map(|it| it.to_string()));
-        add(
-            "include",
-            self.include.as_ref().map(|it| format!("^(?:{it})$")),
-        );
+        add("include", self.include.as_deref().map(whole_name_pattern));
         add(
             "max-messages",
             self.max_messages
@@ -226,6 +227,16 @@ impl Options {
     }
 }
 
+/// Kafka's pattern matches whole names. Before 4.0 a comma in it separated alternatives; no topic name has one.
+fn whole_name_pattern(pattern: &str) -> String {
+    if pattern.contains(['{', '[']) {
+        // The comma may be part of a repetition or of a class.
+        format!("^(?:{pattern})$")
+    } else {
+        format!("^(?:{})$", pattern.replace(',', "|").replace(' ', ""))
+    }
+}
+
 /// kcli's word for Kafka's.
 fn offset(text: &str) -> Result<String> {
     let is_number = text.parse::<u64>().is_ok();
@@ -236,5 +247,27 @@ fn offset(text: &str) -> Result<String> {
         _ => Err(Failure::usage(format!(
             "The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long."
         ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(line: &str) -> Vec<OsString> {
+        let words: Vec<_> = line.split(' ').map(OsString::from).collect();
+        let options: Options = options::parse(&words).expect(line);
+        options.to_words().expect(line)
+    }
+
+    #[test]
+    fn the_spellings_of_kafka_2_and_3_mean_the_same() {
+        assert_eq!(
+            words(
+                "--broker-list a:1 --whitelist x,y.* --formatter kafka.tools.DefaultMessageFormatter"
+            ),
+            words("--bootstrap-server a:1 --include x|y.*")
+        );
+        assert_eq!(whole_name_pattern("x{1,2}"), "^(?:x{1,2})$");
     }
 }

@@ -11,7 +11,11 @@ use crate::failure::{Failure, Result};
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
-const LINE_READER: &str = "org.apache.kafka.tools.LineMessageReader";
+/// The default reader, and its name in Kafka 2 and 3.
+const LINE_READERS: [&str; 2] = [
+    "org.apache.kafka.tools.LineMessageReader",
+    "kafka.tools.ConsoleProducer$LineMessageReader",
+];
 
 /// Write events: each line of standard input is one.
 #[derive(Debug, Parser)]
@@ -94,7 +98,10 @@ pub(super) fn run(words: &[OsString]) -> Result {
 impl Options {
     /// The words of `kcli produce` that do the same.
     fn into_words(self) -> Result<Vec<OsString>> {
-        if let Some(class) = self.line_reader.filter(|class| class != LINE_READER) {
+        if let Some(class) = self
+            .line_reader
+            .filter(|class| !LINE_READERS.contains(&class.as_str()))
+        {
             let failure = Failure::usage(format!(
                 "--line-reader {class}: no Java classes are run here"
             ));

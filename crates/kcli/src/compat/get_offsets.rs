@@ -34,6 +34,9 @@ struct Options {
     /// Leave out the cluster's own topics
     #[arg(long)]
     exclude_internal_topics: bool,
+    /// From Kafka 2: the number of offsets per partition, which is always 1
+    #[arg(long, value_name = "N", value_parser = ["1"])]
+    offsets: Option<String>,
 }
 
 /// Topics with the partitions that are meant: from one up to, but not including, another.

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use super::names::SUFFIX;
+use super::run_class;
 use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
@@ -60,6 +61,10 @@ impl Install {
         };
         if is_there && fs::canonicalize(path).ok().as_deref() == Some(own) {
             return Ok("is there");
+        }
+        // Kafka's other scripts, such as those of Connect, start their Java classes with this one.
+        if is_there && path.file_stem().is_some_and(|stem| stem == run_class::NAME) {
+            return Ok("kept");
         }
         if is_there && !self.force {
             return Err(Failure::failed("something else is there")
@@ -124,6 +129,10 @@ mod tests {
         assert_eq!(fs::read_to_string(&kafkas).expect("it stayed"), "exec java");
         assert_eq!(link(true, &kafkas), Ok("made"));
         assert_eq!(fs::read_link(&kafkas).expect("a link"), own);
+
+        let launcher = elsewhere.join("kafka-run-class.sh");
+        fs::write(&launcher, "exec java").expect("written");
+        assert_eq!(link(true, &launcher), Ok("kept"));
 
         let beside = folder.join("kafka-topics");
         assert_eq!(link(false, &beside), Ok("made"));

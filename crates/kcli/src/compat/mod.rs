@@ -12,6 +12,7 @@ mod acls;
 mod broker_api_versions;
 mod client_settings;
 mod cluster;
+mod cluster_tool;
 mod columns;
 mod configs;
 mod console_consumer;
@@ -19,15 +20,22 @@ mod console_producer;
 mod consumer_groups;
 mod cub;
 mod delete_records;
+mod dump_log;
+mod feature_levels;
+mod features;
 mod get_offsets;
 mod install;
 mod leader_election;
+mod log_dirs;
 mod message;
 mod metadata_quorum;
 mod names;
 mod node;
 mod options;
 mod partition_file;
+mod producer_perf_test;
+mod reassign_partitions;
+mod run_class;
 mod server;
 mod storage;
 mod topic_filter;
@@ -73,6 +81,10 @@ const TOOLS: &[Tool] = &[
         run: broker_api_versions::run,
     },
     Tool {
+        name: "kafka-cluster",
+        run: cluster_tool::run,
+    },
+    Tool {
         name: "kafka-configs",
         run: configs::run,
     },
@@ -93,6 +105,14 @@ const TOOLS: &[Tool] = &[
         run: delete_records::run,
     },
     Tool {
+        name: "kafka-dump-log",
+        run: dump_log::run,
+    },
+    Tool {
+        name: "kafka-features",
+        run: features::run,
+    },
+    Tool {
         name: "kafka-get-offsets",
         run: get_offsets::run,
     },
@@ -101,8 +121,24 @@ const TOOLS: &[Tool] = &[
         run: leader_election::run,
     },
     Tool {
+        name: "kafka-log-dirs",
+        run: log_dirs::run,
+    },
+    Tool {
         name: "kafka-metadata-quorum",
         run: metadata_quorum::run,
+    },
+    Tool {
+        name: "kafka-producer-perf-test",
+        run: producer_perf_test::run,
+    },
+    Tool {
+        name: "kafka-reassign-partitions",
+        run: reassign_partitions::run,
+    },
+    Tool {
+        name: "kafka-run-class",
+        run: run_class,
     },
     Tool {
         name: "kafka-server-start",
@@ -190,6 +226,13 @@ impl Run {
 pub(crate) fn called_by_name(arguments: &[OsString]) -> Option<Exit> {
     let (name, words) = arguments.split_first()?;
     Some(call(find(name)?, words))
+}
+
+/// `kafka-run-class`.
+fn run_class(words: &[OsString]) -> Result {
+    let (name, words) = run_class::tool(words)?;
+    let name = OsStr::new(name);
+    (find(name).ok_or_else(|| unknown(name))?.run)(words)
 }
 
 fn find(name: &OsStr) -> Option<&'static Tool> {

@@ -53,6 +53,12 @@ pub(super) fn parse_plain<T: Parser>(words: &[OsString]) -> Result<T> {
     })
 }
 
+/// Parses one item of a list of broker ids.
+pub(super) fn broker_id(text: &str) -> Result<i32, String> {
+    let id = text.trim().parse::<i32>();
+    id.map_err(|_not_a_number| format!("{text:?} is not a broker id"))
+}
+
 fn rewritten(command: &Command, words: &[OsString]) -> Result<Vec<OsString>> {
     let mut rewritten = vec![OsString::from(command.get_name())];
     let mut words = words.iter().peekable();
@@ -63,7 +69,7 @@ fn rewritten(command: &Command, words: &[OsString]) -> Result<Vec<OsString>> {
             ));
             continue;
         };
-        refuse_removed(command, name, value.or_else(|| words.peek()?.to_str()))?;
+        let name = current_name(command, name)?;
         let argument = command.get_arguments().find(|argument| {
             argument
                 .get_long_and_visible_aliases()
@@ -117,20 +123,24 @@ fn takes(argument: &Arg, next: &OsStr) -> bool {
     !is_optional || !next.as_encoded_bytes().starts_with(b"-")
 }
 
-/// Answers what the options of all tools have in common: their version, and those that are gone.
-fn refuse_removed(command: &Command, name: &str, value: Option<&str>) -> Result {
+/// The name that an option has today. Also handles `--version` and the options for ZooKeeper, which all tools share.
+fn current_name<'a>(command: &Command, name: &'a str) -> Result<&'a str> {
     let is_known = command
         .get_arguments()
         .any(|argument| argument.get_long() == Some(name));
     match name {
-        _ if is_known => Ok(()),
+        _ if is_known => Ok(name),
         "version" => {
             print_text(&format!("{KAFKA_VERSION}\n"))?;
             Err(Failure::reported(Exit::Ok))
         }
-        "zookeeper" => Err(removed_options::zookeeper()),
-        "broker-list" => Err(removed_options::broker_list(value.unwrap_or("HOST:PORT"))),
-        _ => Ok(()),
+        "zookeeper" | "authorizer-properties" | "zk-tls-config-file" => Err(Failure {
+            message: format!("--{name}: there is no ZooKeeper any more"),
+            ..removed_options::zookeeper()
+        }),
+        // Tools that take broker ids under this name declare the option themselves.
+        "broker-list" => Ok("bootstrap-server"),
+        _ => Ok(name),
     }
 }
 
@@ -185,10 +195,25 @@ mod tests {
     }
 
     #[test]
+    fn broker_list_names_the_bootstrap_servers() {
+        #[derive(Debug, Parser)]
+        struct Bootstrap {
+            #[arg(long)]
+            bootstrap_server: String,
+        }
+        for line in ["--broker-list a:1,b:2", "-broker-list=a:1,b:2"] {
+            let words: Vec<_> = line.split(' ').map(OsString::from).collect();
+            let options: Bootstrap = parse(&words).expect(line);
+            assert_eq!(options.bootstrap_server, "a:1,b:2");
+        }
+    }
+
+    #[test]
     fn removed_options_are_answered_with_those_of_today() {
-        let failure = parsed("--list --broker-list a:9092").expect_err("gone");
+        let failure = parsed("--authorizer-properties zookeeper.connect=a").expect_err("gone");
+        assert!(failure.message.starts_with("--authorizer-properties"));
         assert!(
-            failure.hints[0].contains("--bootstrap-server a:9092"),
+            failure.hints[0].contains("--bootstrap-server"),
             "{failure:?}"
         );
         let failure = parsed("\u{2013}time 1").expect_err("typeset");

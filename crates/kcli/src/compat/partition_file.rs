@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use types::TopicPartition;
 
 use crate::failure::{Failure, Result};
@@ -27,9 +28,8 @@ struct Entry {
 /// # Errors
 /// The file cannot be read, or names a partition twice.
 pub(super) fn read(path: &Path) -> Result<Vec<(TopicPartition, Option<i64>)>> {
-    let text = text_file::read(path, NotUnicode::Refuse).map_err(Failure::failed)?;
     let refused = |reason: String| Failure::failed(format!("{}: {reason}", path.display()));
-    let file: File = serde_json::from_str(&text).map_err(|error| refused(error.to_string()))?;
+    let file: File = read_json(path)?;
     let entries = file.partitions.into_iter();
     let partitions: Vec<_> = entries
         .map(|entry| {
@@ -46,5 +46,56 @@ pub(super) fn read(path: &Path) -> Result<Vec<(TopicPartition, Option<i64>)>> {
     {
         Some((twice, _)) => Err(refused(format!("names {twice} twice"))),
         None => Ok(partitions),
+    }
+}
+
+/// Reads the JSON document in a file of any Unicode encoding.
+///
+/// # Errors
+/// The file cannot be read, or its document is no `T`.
+pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
+    let text = text_file::read(path, NotUnicode::Refuse).map_err(Failure::failed)?;
+    parse_json(&text).map_err(|failure| failure.at(&path.display()))
+}
+
+/// Kafka's tools ignore what follows the document, such as the sentence after a printed rollback plan. A second
+/// document is rejected here, because either one may be meant.
+fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T> {
+    const HINT: &str =
+        "save one JSON document in the file, without the headings that a tool prints around it";
+    let mut documents = serde_json::Deserializer::from_str(text).into_iter();
+    let first = documents
+        .next()
+        .ok_or_else(|| Failure::failed("the file is empty"))?;
+    let first = first.map_err(|error| {
+        let has_heading = !text.trim_start().starts_with('{');
+        Failure::failed(error.to_string()).hint_if(has_heading.then(|| HINT.to_owned()))
+    })?;
+    if text[documents.byte_offset()..].contains('{') {
+        return Err(Failure::failed("the file has more than one JSON document").hint(HINT));
+    }
+    Ok(first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_has_one_document_and_any_text_after_it() {
+        const PLAN: &str = r#"{"partitions": [{"topic": "t", "partition": 0}]}"#;
+        let parsed = |text: String| parse_json::<File>(&text).map(|file| file.partitions.len());
+        assert_eq!(
+            parsed(format!("\n{PLAN}\n\nSave this")).expect("one document"),
+            1
+        );
+        for text in [format!("{PLAN}\n{PLAN}"), format!("Proposed\n{PLAN}")] {
+            let failure = parsed(text).expect_err("ambiguous");
+            assert!(
+                failure.hints[0].contains("one JSON document"),
+                "{failure:?}"
+            );
+        }
+        assert!(parsed(" ".to_owned()).is_err());
     }
 }

@@ -15,6 +15,7 @@ const CLASSES: &[(&str, &str)] = &[
         "kafka-broker-api-versions",
         "org.apache.kafka.tools.BrokerApiVersionsCommand",
     ),
+    ("kafka-cluster", "org.apache.kafka.tools.ClusterTool"),
     ("kafka-configs", "org.apache.kafka.tools.ConfigCommand"),
     (
         "kafka-console-consumer",
@@ -32,6 +33,8 @@ const CLASSES: &[(&str, &str)] = &[
         "kafka-delete-records",
         "org.apache.kafka.tools.DeleteRecordsCommand",
     ),
+    ("kafka-dump-log", "org.apache.kafka.tools.DumpLogSegments"),
+    ("kafka-features", "org.apache.kafka.tools.FeatureCommand"),
     ("kafka-get-offsets", "org.apache.kafka.tools.GetOffsetShell"),
     (
         "kafka-leader-election",
@@ -40,6 +43,15 @@ const CLASSES: &[(&str, &str)] = &[
     (
         "kafka-metadata-quorum",
         "org.apache.kafka.tools.MetadataQuorumCommand",
+    ),
+    ("kafka-log-dirs", "org.apache.kafka.tools.LogDirsCommand"),
+    (
+        "kafka-producer-perf-test",
+        "org.apache.kafka.tools.ProducerPerformance",
+    ),
+    (
+        "kafka-reassign-partitions",
+        "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
     ),
     ("kafka-storage", "kafka.tools.StorageTool"),
     ("kafka-topics", "org.apache.kafka.tools.TopicCommand"),

@@ -141,10 +141,15 @@ impl Call {
     /// The words behind it. Those that need brokers and name none are told where they are.
     pub(crate) fn words(&self, brokers: &str) -> Vec<String> {
         let mut words = self.words.get(1..).unwrap_or_default().to_vec();
-        if self.tool() != "kafka-storage"
+        if !matches!(self.tool(), "kafka-storage" | "kafka-dump-log")
             && !words.iter().any(|word| word.starts_with("--bootstrap"))
         {
-            words.splice(0..0, ["--bootstrap-server".to_owned(), brokers.to_owned()]);
+            // This tool takes the option after its command.
+            let at = usize::from(self.tool() == "kafka-cluster");
+            words.splice(
+                at..at,
+                ["--bootstrap-server".to_owned(), brokers.to_owned()],
+            );
         }
         words
     }
@@ -154,10 +159,16 @@ impl Call {
         let mut text = answer.output.replace('\t', "→");
         for (pattern, instead) in [
             (
-                r"(TopicId: |directoryId.: .|ClusterId: +)[\w-]{22}",
+                r"(TopicId: |directoryId.: .|ClusterId: +|Cluster ID: )[\w-]{22}",
                 "${1}ID",
             ),
             (r"(127\.0\.0\.1|localhost):\d+", "HOST:PORT"),
+            (r"(127\.0\.0\.1|localhost) \d+ +", "HOST PORT "),
+            (r"  Epoch: \d+", "  Epoch: N"),
+            (r#""logDir":"[^"]+""#, r#""logDir":"DIR""#),
+            // Kafka's rollback plans name directories, and kcli's do not.
+            (r#""log_dirs":\["[^"]+"\]"#, r#""log_dirs":["DIR"]"#),
+            (r"(?m)^(\d+ (steady state )?records sent,).*$", "$1 FIGURES"),
             (r"CreateTime:\d+", "CreateTime:TIME"),
             (
                 r"(HighWatermark|LeaderEpoch|MaxFollowerLagTimeMs): +-?\d+",

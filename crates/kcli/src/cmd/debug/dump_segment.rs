@@ -17,7 +17,7 @@ pub(super) const UNUSED: &str = "zeros: space set aside by a broker that did not
 
 /// A segment file and the position of the next batch.
 #[derive(Debug)]
-pub(super) struct Segment {
+pub(crate) struct Segment {
     path: PathBuf,
     file: Arc<dyn DiskFile>,
     size_bytes: u64,
@@ -26,13 +26,13 @@ pub(super) struct Segment {
 
 /// A batch and its position in the file.
 #[derive(Debug)]
-pub(super) struct Placed {
-    pub(super) position: u64,
-    pub(super) batch: Batch,
+pub(crate) struct Placed {
+    pub(crate) position: u64,
+    pub(crate) batch: Batch,
 }
 
 impl Segment {
-    pub(super) fn open(path: &Path) -> std::io::Result<Self> {
+    pub(crate) fn open(path: &Path) -> std::io::Result<Self> {
         let file = RealDisk.open_to_read(path)?;
         Ok(Self {
             path: path.to_owned(),
@@ -42,9 +42,14 @@ impl Segment {
         })
     }
 
+    /// The size of the file when it was opened.
+    pub(crate) fn size_bytes(&self) -> u64 {
+        self.size_bytes
+    }
+
     /// The next batch; `None` at the end. Reading ends with the first error, since the size of a damaged batch does
     /// not lead to the next one.
-    pub(super) fn next_batch(&mut self) -> Option<Result<Placed, String>> {
+    pub(crate) fn next_batch(&mut self) -> Option<Result<Placed, String>> {
         let left = self.size_bytes - self.position;
         if left == 0 {
             return None;
@@ -103,7 +108,7 @@ impl Segment {
 }
 
 /// The records of a batch, or why they cannot be read.
-pub(super) fn read_records(batch: &Batch) -> Result<Vec<Record>, String> {
+pub(crate) fn read_records(batch: &Batch) -> Result<Vec<Record>, String> {
     const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
     let records = batch
         .records(DECOMPRESSED_BYTES_MAX)

@@ -4,7 +4,7 @@ mod api_versions;
 mod bundle;
 mod dump_aborts;
 mod dump_log;
-mod dump_segment;
+pub(crate) mod dump_segment;
 mod error;
 mod events;
 mod export_check;

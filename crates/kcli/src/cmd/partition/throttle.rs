@@ -17,13 +17,13 @@ use crate::failure::{Failure, Result};
 use crate::quantity;
 
 /// The rates, which are configs of brokers.
-pub(super) const RATES: [&str; 2] = [
+pub(crate) const RATES: [&str; 2] = [
     "leader.replication.throttled.rate",
     "follower.replication.throttled.rate",
 ];
 /// The throttled replicas, which are a config of topics.
-pub(super) const LEADERS: &str = "leader.replication.throttled.replicas";
-pub(super) const FOLLOWERS: &str = "follower.replication.throttled.replicas";
+pub(crate) const LEADERS: &str = "leader.replication.throttled.replicas";
+pub(crate) const FOLLOWERS: &str = "follower.replication.throttled.replicas";
 
 /// How long a broker may take to show its new rate.
 const SHOWN_WITHIN: Duration = Duration::from_secs(5);
@@ -36,7 +36,7 @@ type Rates = [Option<String>; 2];
 
 /// The throttles for one set of moves.
 #[derive(Debug)]
-pub(super) struct Throttle {
+pub(crate) struct Throttle {
     rate: u64,
     /// Throttled brokers with their former rates.
     brokers: BTreeMap<i32, Rates>,
@@ -50,7 +50,7 @@ impl Throttle {
     ///
     /// # Errors
     /// A throttle could not be set. The others are removed again.
-    pub(super) async fn set(admin: &Admin, changes: &[&Change], rate: u64) -> Result<Self> {
+    pub(crate) async fn set(admin: &Admin, changes: &[&Change], rate: u64) -> Result<Self> {
         let (mut concerned, wanted) = concerned(changes);
         let up = up(admin).await?;
         concerned.retain(|id| up.contains(id));
@@ -221,7 +221,8 @@ fn rates(configs: &[ConfigEntry]) -> Rates {
     })
 }
 
-async fn up(admin: &Admin) -> Result<BTreeSet<i32>> {
+/// The ids of the brokers that are not fenced.
+pub(crate) async fn up(admin: &Admin) -> Result<BTreeSet<i32>> {
     let cluster = admin.describe_cluster().await?;
     let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
     Ok(up.map(|broker| broker.broker.id).collect())
@@ -316,14 +317,14 @@ async fn clear_topic(admin: &Admin, topic: &str, replicas: &Replicas) -> Result 
     Ok(())
 }
 
-pub(super) fn broker(id: i32) -> Resource {
+pub(crate) fn broker(id: i32) -> Resource {
     Resource {
         kind: ResourceKind::Broker,
         name: id.to_string(),
     }
 }
 
-pub(super) fn of_topic(name: &str) -> Resource {
+pub(crate) fn of_topic(name: &str) -> Resource {
     Resource {
         kind: ResourceKind::Topic,
         name: name.to_owned(),
