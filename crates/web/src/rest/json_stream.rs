@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use axum::body::{BodyDataStream, HttpBody};
+use axum::body::BodyDataStream;
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt as _;
 use tokio::time::{Instant, timeout_at};
@@ -20,6 +20,8 @@ const WAIT_MAX: Duration = Duration::from_mins(1);
 pub(super) struct JsonObjectStream {
     /// `None` after its end, or an error.
     body: Option<BodyDataStream>,
+    /// What `Content-Length` announces and has not been received yet. `None` for a chunked body.
+    remaining_bytes: Option<usize>,
     buffer: BytesMut,
     /// How much of the buffer has been looked at, and what is open there.
     seen: usize,
@@ -31,9 +33,14 @@ pub(super) struct JsonObjectStream {
 }
 
 impl JsonObjectStream {
-    pub(super) fn new(body: BodyDataStream, reservation: BodyReservation) -> Self {
+    pub(super) fn new(
+        body: BodyDataStream,
+        length: Option<usize>,
+        reservation: BodyReservation,
+    ) -> Self {
         Self {
             body: Some(body),
+            remaining_bytes: length,
             buffer: BytesMut::new(),
             seen: 0,
             depth: 0,
@@ -43,17 +50,8 @@ impl JsonObjectStream {
         }
     }
 
-    /// The bytes that have not been received yet. `None` for a chunked body.
-    pub(super) fn remaining_bytes(&self) -> Option<usize> {
-        let remaining = self
-            .body
-            .as_ref()
-            .map_or(Some(0), |body| HttpBody::size_hint(body).exact());
-        remaining.and_then(|bytes| bytes.try_into().ok())
-    }
-
     pub(super) fn is_finished(&self) -> bool {
-        self.remaining_bytes() == Some(0) && self.is_between_objects()
+        self.remaining_bytes == Some(0) && self.is_between_objects()
     }
 
     fn is_between_objects(&self) -> bool {
@@ -98,9 +96,12 @@ impl JsonObjectStream {
 
     /// Appends the next chunk to the buffer. `None` at the end of the body.
     async fn receive(&mut self) -> Option<()> {
-        let rest_of_body = self.remaining_bytes().unwrap_or(usize::MAX);
+        let rest_of_body = self.remaining_bytes.unwrap_or(usize::MAX);
         let rest_of_record = rest_of_body.min(RECORD_BYTES_MAX - self.buffer.len());
         let chunk = self.body.as_mut()?.next().await?.ok()?;
+        self.remaining_bytes = self
+            .remaining_bytes
+            .map(|bytes| bytes.saturating_sub(chunk.len()));
         let needed_bytes = rest_of_record.max(chunk.len());
         self.reservation.grow(chunk.len(), needed_bytes).await;
         self.buffer.extend_from_slice(&chunk);
@@ -156,6 +157,7 @@ mod tests {
         let body = Body::from_stream(stream::iter(chunks).map(Ok::<_, Infallible>));
         JsonObjectStream::new(
             body.into_data_stream(),
+            None,
             BodyBudget::default().reservation(None),
         )
     }
@@ -168,7 +170,8 @@ mod tests {
                 Ok::<_, Infallible>(chunk)
             });
             let body = Body::from_stream(slow).into_data_stream();
-            let mut objects = JsonObjectStream::new(body, BodyBudget::default().reservation(None));
+            let mut objects =
+                JsonObjectStream::new(body, None, BodyBudget::default().reservation(None));
             assert_eq!(objects.next().await.unwrap().is_ok(), is_in_time);
         }
     }

@@ -155,15 +155,18 @@ async fn write(
 
 impl NewRecords {
     /// Parses one record at a time, after their number has been checked.
-    fn records(&self) -> Result<impl Iterator<Item = Result<NewRecord>>> {
+    fn records(&self) -> Result<impl ExactSizeIterator<Item = Result<NewRecord>>> {
         let list = || children(&self.records).map_err(|error| error.within(".records"));
-        if !(1..=RECORDS_MAX).contains(&list()?.take(RECORDS_MAX + 1).count()) {
+        let count = list()?.take(RECORDS_MAX + 1).count();
+        if !(1..=RECORDS_MAX).contains(&count) {
             return Err(Refusal::new(
                 422,
                 format_args!("A request has 1 to {RECORDS_MAX} records"),
             ));
         }
-        Ok(list()?.enumerate().map(|(index, record)| {
+        let mut records = list()?;
+        Ok((0..count).map(move |index| {
+            let record = records.next().unwrap_or(RawValue::NULL);
             read(record).map_err(|error| error.within(format_args!(".records[{index}]")).into())
         }))
     }
@@ -184,8 +187,9 @@ impl NewRecords {
         let size_bytes = self.records.get().len();
         let mut budget = Budget::for_records(size_bytes + ALLOWANCE_BYTES);
         let (bytes_max, mut total_bytes) = (EXPANSION_MAX * size_bytes + ALLOWANCE_BYTES, 0);
-        let mut records = Vec::new();
-        for (index, new) in self.records()?.enumerate() {
+        let given = self.records()?;
+        let mut records = Vec::with_capacity(given.len());
+        for (index, new) in given.enumerate() {
             let mut encode = |side, encoder: &Encoder, json: Option<Box<RawValue>>| {
                 let bytes = encoder
                     .encode(json.as_deref(), &mut budget)

@@ -9,7 +9,7 @@ use axum::Extension;
 use axum::body::Body;
 use axum::extract::{FromRequest as _, Path, Request, State};
 use axum::http::StatusCode;
-use axum::http::header::CONTENT_TYPE;
+use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use client::producer::{Delivery, Record, RecordHeader};
@@ -172,12 +172,16 @@ pub(super) async fn produce_records(
 ) -> Response {
     let Cluster { id, headers, .. } = cluster;
     let reservation = streams.0.reservation(schemas.viewer.user());
-    let mut objects = JsonObjectStream::new(request.into_body().into_data_stream(), reservation);
+    let length = headers
+        .get(CONTENT_LENGTH)
+        .and_then(|length| length.to_str().ok()?.parse().ok());
+    let mut objects =
+        JsonObjectStream::new(request.into_body().into_data_stream(), length, reservation);
     let mut writer = Writer::new(app.clone(), id, at.topic, schemas);
     // A client that streams may wait for the response's headers before it sends a record. Any other can be told by
     // the status that its only record is invalid.
     let mut first = None;
-    if objects.remaining_bytes().is_some() {
+    if length.is_some() {
         first = writer.send_next(&mut objects).await;
     }
     let status = match &first {
