@@ -78,6 +78,23 @@ fn prepare(disk: &FaultDisk) -> Result<(), Error> {
 }
 
 #[test]
+fn compressed_messages_are_converted_at_the_given_level() {
+    let disk = kafkas(&[]);
+    let (dir, _, at_default_level) = survey(&disk, Ending::Killed).unwrap();
+    let levels = CompressionLevels {
+        gzip: 1,
+        ..CompressionLevels::DEFAULT
+    };
+    let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+    let log = survey_log(&shared, Path::new(LOG), dir.ending, 0, levels, &mut |_| {}).unwrap();
+    dir.prepare(&[(TopicPartition::new("t", 0), log)], 7, &|_| {})
+        .unwrap();
+    let (_, _, converted) = survey(&disk, Ending::Killed).unwrap();
+    assert_eq!(converted.len(), at_default_level.len());
+    assert_ne!(converted, at_default_level);
+}
+
+#[test]
 fn a_failure_or_a_power_cut_at_any_step_loses_nothing_and_the_next_try_finishes() {
     let torn = &batch(13)[..40];
     let (_, log, expected) = survey(&kafkas(torn), Ending::Killed).unwrap();
