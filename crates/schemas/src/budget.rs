@@ -30,6 +30,10 @@ impl Error {
         Self::invalid("it is nested too deeply")
     }
 
+    pub(crate) fn not_json(reason: impl Display) -> Self {
+        Self::invalid(format_args!("it is no JSON: {reason}"))
+    }
+
     /// Names the field or element in which the error is. Outer ones are added last, and left out of a long message.
     pub(crate) fn within(self, name: &str) -> Self {
         match self {
@@ -66,7 +70,17 @@ impl Budget {
         Self::new(bytes.saturating_mul(32).saturating_add(1_000_000))
     }
 
-    pub(crate) const fn left(&self) -> usize {
+    /// The limit for validating one key or value: 1,024 steps per byte up to 32 KiB, and 32 per byte from 1 to 8 MiB.
+    /// It depends on nothing but the record, so neither does the verdict.
+    #[must_use]
+    pub fn for_record(bytes: usize) -> Self {
+        let small = bytes.saturating_mul(32).min(1 << 20);
+        Self::for_records(bytes.clamp(small, 8 << 20))
+    }
+
+    /// The steps that have not been spent.
+    #[must_use]
+    pub const fn left(&self) -> usize {
         self.steps
     }
 

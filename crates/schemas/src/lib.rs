@@ -9,13 +9,19 @@
 //! ```
 //!
 //! Users write the schemas, and brokers run them. So no schema makes this crate open a file or a connection, recursion
-//! has a limit, and all work is paid from a [`Budget`] (docs/adr/0020-schemas-live-in-the-broker.md).
+//! has a limit, and all work is paid from a [`Budget`] (docs/adr/0020-schemas-live-in-the-broker.md). Checking or
+//! converting a record takes at most 16 times its size plus 1 MiB of memory.
 
 mod avro;
 mod budget;
 mod dependency;
 mod findings;
 mod json;
+mod json_document;
+pub mod json_text;
+mod lexer;
+mod memory;
+mod number;
 mod pattern;
 mod protobuf;
 mod schema;
@@ -25,7 +31,17 @@ mod xml;
 pub use budget::{Budget, Error, Result};
 pub use dependency::Dependency;
 pub use findings::Incompatibility;
+pub use pattern::PatternReport;
+pub use protobuf::protobuf_element_count;
 pub use schema::{Format, Schema};
 
 #[cfg(test)]
+mod parse_tests;
+#[cfg(test)]
+mod record_tests;
+#[cfg(test)]
 mod testing;
+
+// The tests include the bodies of the fuzz targets, which name this crate.
+#[cfg(test)]
+extern crate self as schemas;

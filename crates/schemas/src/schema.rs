@@ -1,14 +1,15 @@
 //! A schema of any format.
 
-use serde_json::Value;
+use serde_json::value::RawValue;
 
 use crate::dependency::Dependency;
 use crate::findings::Findings;
+use crate::pattern::PatternReport;
 use crate::wire::Payload;
-use crate::{Budget, Error, Incompatibility, Result, avro, json, protobuf, xml};
+use crate::{Budget, Error, Incompatibility, Result, avro, json, json_text, protobuf, xml};
 
-/// JSON, XML and all that is decoded become trees in memory, which may be 50 times as large as the record.
-const TREE_BYTES_MAX: usize = 8 << 20;
+/// The largest JSON or XML record that is checked, and the largest record of any format that is decoded.
+const RECORD_BYTES_MAX: usize = 8 << 20;
 
 /// The language of a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +18,7 @@ pub enum Format {
     Avro,
     /// JSON Schema, drafts 4 to 2020-12.
     Json,
-    /// Protocol Buffers, proto2 and proto3.
+    /// Protocol Buffers, proto2, proto3, and the editions 2023 and 2024.
     Protobuf,
     /// XML Schema 1.0.
     Xml,
@@ -92,7 +93,7 @@ impl Schema {
     }
 
     /// The text that a registry stores. Normalised, it is also the same for orders that mean nothing: of keys,
-    /// attributes, imports and Protobuf's fields.
+    /// attributes, imports, and Protobuf's fields and options. Numbers are spelled as in the original text.
     #[must_use]
     pub fn canonical(&self, is_normalised: bool) -> String {
         match &self.parsed {
@@ -103,12 +104,33 @@ impl Schema {
         }
     }
 
+    /// The canonical text with each floating-point number as the nearest double, and with Protobuf's options in their
+    /// compiled form. A serializer that has parsed the schema sends this much of it, so registries compare this text.
+    #[must_use]
+    pub fn rounded(&self, is_normalised: bool) -> String {
+        match &self.parsed {
+            Parsed::Avro(_) | Parsed::Json(_) => json_text::rounded(&self.canonical(is_normalised)),
+            Parsed::Protobuf(schema) => schema.rounded(is_normalised),
+            Parsed::Xml(schema) => schema.canonical(is_normalised),
+        }
+    }
+
     /// Protobuf's file descriptor in Base64; `None` for other formats.
     #[must_use]
     pub fn serialized(&self) -> Option<String> {
         match &self.parsed {
             Parsed::Protobuf(schema) => Some(schema.serialized()),
             _ => None,
+        }
+    }
+
+    /// What became of its regular expressions. `None` for Avro and Protobuf, which have none.
+    #[must_use]
+    pub const fn patterns(&self) -> Option<&PatternReport> {
+        match &self.parsed {
+            Parsed::Json(schema) => Some(&schema.patterns),
+            Parsed::Xml(schema) => Some(&schema.patterns),
+            Parsed::Avro(_) | Parsed::Protobuf(_) => None,
         }
     }
 
@@ -160,40 +182,50 @@ impl Schema {
     pub fn check(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<()> {
         match &self.parsed {
             Parsed::Avro(schema) => avro::check(schema, payload.bytes, budget),
-            Parsed::Json(schema) => json::check(schema, &json_tree(payload, budget)?, budget),
+            Parsed::Json(schema) => json::check(schema, utf8(payload, "JSON", budget)?, budget),
             Parsed::Protobuf(schema) => schema.check(payload, budget),
-            Parsed::Xml(schema) => xml::check(schema, xml_text(payload, budget)?, budget),
+            Parsed::Xml(schema) => xml::check(schema, utf8(payload, "XML", budget)?, budget),
         }
     }
 
-    /// A payload as JSON: in Avro's or Protobuf's encoding for JSON, and XML as a string.
+    /// Converts a payload to JSON text: Avro's or Protobuf's JSON encoding, a JSON Schema record as it is, and XML as a
+    /// string. Pass the text on as it is. A `serde_json::Value` of it takes up to 70 times its size and rounds numbers.
     ///
     /// # Errors
-    /// It cannot be read.
-    pub fn decode(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<Value> {
+    /// The payload is malformed or exceeds a limit.
+    pub fn decode(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<Box<RawValue>> {
+        let (bytes, mut json) = (within_limit(payload)?, Vec::new());
         match &self.parsed {
-            Parsed::Avro(schema) => avro::decode(schema, for_tree(payload, budget)?.bytes, budget),
-            Parsed::Json(_) => json_tree(payload, budget),
-            Parsed::Protobuf(schema) => schema.decode(for_tree(payload, budget)?, budget),
-            Parsed::Xml(_) => xml_text(payload, budget).map(Value::from),
-        }
-    }
-
-    /// The reverse of [`Schema::decode`]: appends what follows the schema's id. For Protobuf it is the first message.
-    ///
-    /// # Errors
-    /// The value does not match.
-    pub fn encode(&self, value: &Value, out: &mut Vec<u8>, budget: &mut Budget) -> Result<()> {
-        match &self.parsed {
-            Parsed::Avro(schema) => avro::encode(schema, value, out, budget),
-            Parsed::Json(schema) => {
-                json::check(schema, value, budget)?;
-                serde_json::to_writer(out, value).map_err(Error::invalid)
-            }
-            Parsed::Protobuf(schema) => schema.encode(value, out),
+            Parsed::Avro(schema) => avro::decode(schema, bytes, &mut json, budget)?,
+            Parsed::Json(_) => json.extend(utf8(payload, "JSON", budget)?.as_bytes()),
+            Parsed::Protobuf(schema) => schema.decode(payload, &mut json, budget)?,
             Parsed::Xml(_) => {
-                let text = value.as_str();
-                let text = text.ok_or_else(|| Error::invalid("XML is given as a string"))?;
+                let text = utf8(payload, "XML", budget)?;
+                serde_json::to_writer(&mut json, text).map_err(Error::invalid)?;
+            }
+        }
+        let json = String::from_utf8(json).map_err(Error::not_json)?;
+        RawValue::from_string(json).map_err(Error::not_json)
+    }
+
+    /// The reverse of [`Schema::decode`]: appends what follows the schema's id. Protobuf uses the first message of the
+    /// schema. The value is taken as text, so that no number is rounded before its type is known.
+    ///
+    /// # Errors
+    /// The value does not match or exceeds a limit.
+    pub fn encode(&self, value: &RawValue, out: &mut Vec<u8>, budget: &mut Budget) -> Result<()> {
+        let json = value.get();
+        match &self.parsed {
+            Parsed::Avro(schema) => avro::encode(schema, json, out, budget),
+            Parsed::Json(_) => {
+                self.check(Payload::from(json.as_bytes()), budget)?;
+                out.extend(json.as_bytes());
+                Ok(())
+            }
+            Parsed::Protobuf(schema) => schema.encode(json, out, budget),
+            Parsed::Xml(_) => {
+                let text: String = serde_json::from_str(json)
+                    .map_err(|_other| Error::invalid("XML must be given as a string"))?;
                 self.check(Payload::from(text.as_bytes()), budget)?;
                 out.extend(text.as_bytes());
                 Ok(())
@@ -214,24 +246,20 @@ impl Schema {
     }
 }
 
-/// Pays for making a tree of a payload.
-fn for_tree<'p>(payload: Payload<'p>, budget: &mut Budget) -> Result<Payload<'p>> {
-    if payload.bytes.len() > TREE_BYTES_MAX {
-        let megabytes = TREE_BYTES_MAX >> 20;
+fn within_limit(payload: Payload<'_>) -> Result<&[u8]> {
+    if payload.bytes.len() > RECORD_BYTES_MAX {
+        let megabytes = RECORD_BYTES_MAX >> 20;
         return Err(Error::invalid(format_args!(
             "it is larger than {megabytes} MiB"
         )));
     }
-    budget.spend(payload.bytes.len() / 4 + 1)?;
-    Ok(payload)
+    Ok(payload.bytes)
 }
 
-fn json_tree(payload: Payload<'_>, budget: &mut Budget) -> Result<Value> {
-    let tree = serde_json::from_slice(for_tree(payload, budget)?.bytes);
-    tree.map_err(|error| Error::invalid(format_args!("it is no JSON: {error}")))
-}
-
-fn xml_text<'p>(payload: Payload<'p>, budget: &mut Budget) -> Result<&'p str> {
-    let text = str::from_utf8(for_tree(payload, budget)?.bytes);
-    text.map_err(|error| Error::invalid(format_args!("it is no XML in UTF-8: {error}")))
+/// Returns the text of a JSON or XML payload, and pays for parsing it.
+fn utf8<'p>(payload: Payload<'p>, language: &str, budget: &mut Budget) -> Result<&'p str> {
+    let bytes = within_limit(payload)?;
+    budget.spend(bytes.len() / 4 + 1)?;
+    str::from_utf8(bytes)
+        .map_err(|error| Error::invalid(format_args!("it is not {language} in UTF-8: {error}")))
 }

@@ -20,7 +20,19 @@ pub(crate) fn dependency(name: &str, text: &str) -> Dependency {
 
 pub(crate) fn check(schema: &Schema, bytes: impl AsRef<[u8]>) -> Result<()> {
     let bytes = bytes.as_ref();
-    schema.check(bytes.into(), &mut Budget::for_records(bytes.len()))
+    schema.check(bytes.into(), &mut Budget::for_record(bytes.len()))
+}
+
+pub(crate) fn encode(schema: &Schema, json: &str) -> Result<Vec<u8>> {
+    let (value, mut bytes) = (serde_json::from_str(json).unwrap(), Vec::new());
+    schema.encode(value, &mut bytes, &mut Budget::for_record(json.len()))?;
+    Ok(bytes)
+}
+
+pub(crate) fn decode(schema: &Schema, bytes: impl AsRef<[u8]>) -> Result<String> {
+    let bytes = bytes.as_ref();
+    let json = schema.decode(bytes.into(), &mut Budget::for_record(bytes.len()))?;
+    Ok(Box::<str>::from(json).into())
 }
 
 /// The kind of the first reason why the reader cannot read the writer, or "ok".

@@ -50,6 +50,14 @@ pub struct Payload<'a> {
     pub(crate) indexes: Option<&'a [u8]>,
 }
 
+impl Payload<'_> {
+    /// The size of the record's bytes, without the schema's id.
+    #[must_use]
+    pub const fn size_bytes(&self) -> usize {
+        self.bytes.len()
+    }
+}
+
 impl<'a> From<&'a [u8]> for Payload<'a> {
     fn from(bytes: &'a [u8]) -> Self {
         let indexes = None;
@@ -80,21 +88,25 @@ pub(crate) fn read_long(bytes: &mut &[u8]) -> Option<i64> {
     let mut zigzag = 0_u64;
     for shift in (0..64).step_by(7) {
         let byte = *bytes.split_off_first()?;
+        // The tenth byte holds only the 64th bit.
+        if shift == 63 && byte > 1 {
+            return None;
+        }
         zigzag |= u64::from(byte & 0x7f) << shift;
         if byte < 0x80 {
-            return Some((zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed());
+            return Some(from_zigzag(zigzag));
         }
     }
     None
 }
 
-pub(crate) fn write_long(number: i64, out: &mut Vec<u8>) {
-    let mut zigzag = ((number << 1) ^ (number >> 63)).cast_unsigned();
-    while zigzag >= 0x80 {
-        out.push(zigzag.to_le_bytes()[0] | 0x80);
-        zigzag >>= 7;
-    }
-    out.push(zigzag.to_le_bytes()[0]);
+/// The varint that stands for a signed number in Avro, and in Protobuf's `sint32` and `sint64`.
+pub(crate) const fn zigzag(number: i64) -> u64 {
+    ((number << 1) ^ (number >> 63)).cast_unsigned()
+}
+
+pub(crate) const fn from_zigzag(zigzag: u64) -> i64 {
+    (zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed()
 }
 
 #[cfg(test)]
@@ -116,7 +128,7 @@ mod tests {
         #[test]
         fn numbers_come_back(number: i64) {
             let mut bytes = Vec::new();
-            write_long(number, &mut bytes);
+            prost_reflect::prost::encoding::encode_varint(zigzag(number), &mut bytes);
             assert_eq!(read_long(&mut &bytes[..]), Some(number));
         }
     }

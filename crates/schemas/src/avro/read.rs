@@ -1,46 +1,60 @@
-//! Reads Avro's binary encoding: to check it, which allocates nothing, or into its encoding for JSON.
-
-use serde_json::{Map, Value, json};
+//! Reads Avro's binary encoding: to check it, which allocates nothing, or to convert it to Avro's JSON encoding.
 
 use super::model::{Id, Primitive, Schema, Type};
 use crate::budget::DEPTH_MAX;
+use crate::memory::BoundedOutput;
 use crate::wire::read_long;
 use crate::{Budget, Error, Result};
 
+/// The limit of Java's library for an array or a map.
+const ITEMS_MAX: u64 = i32::MAX as u64;
+
 pub(crate) fn check(schema: &Schema, bytes: &[u8], budget: &mut Budget) -> Result<()> {
-    Reader::<false>::whole(schema, bytes, budget).map(drop)
+    Reader::read_record(schema, bytes, None, budget)
 }
 
-pub(crate) fn decode(schema: &Schema, bytes: &[u8], budget: &mut Budget) -> Result<Value> {
-    Reader::<true>::whole(schema, bytes, budget)
+pub(crate) fn decode(
+    schema: &Schema,
+    bytes: &[u8],
+    json: &mut Vec<u8>,
+    budget: &mut Budget,
+) -> Result<()> {
+    let json = BoundedOutput::new(json, bytes.len());
+    Reader::read_record(schema, bytes, Some(json), budget)
 }
 
-/// Without `KEEPS` it returns null for all that would take memory.
-struct Reader<'a, const KEEPS: bool> {
+struct Reader<'a> {
     schema: &'a Schema,
     rest: &'a [u8],
+    /// `None` if the record is only checked.
+    json: Option<BoundedOutput<'a>>,
     budget: &'a mut Budget,
 }
 
-impl<'a, const KEEPS: bool> Reader<'a, KEEPS> {
-    fn whole(schema: &'a Schema, rest: &'a [u8], budget: &'a mut Budget) -> Result<Value> {
+impl<'a> Reader<'a> {
+    fn read_record(
+        schema: &'a Schema,
+        rest: &'a [u8],
+        json: Option<BoundedOutput<'a>>,
+        budget: &'a mut Budget,
+    ) -> Result<()> {
         let mut reader = Self {
             schema,
             rest,
+            json,
             budget,
         };
-        let value = reader.value(schema.root, 0)?;
+        reader.value(schema.root, 0)?;
         match reader.rest.len() {
-            0 => Ok(value),
+            0 => Ok(()),
             count => Err(Error::invalid(format_args!(
                 "{count} bytes follow the record"
             ))),
         }
     }
 
-    fn value(&mut self, id: Id, depth: usize) -> Result<Value> {
-        // A value in memory costs more than one that is skipped: an array may have any number of nulls in no bytes.
-        self.budget.spend(if KEEPS { 16 } else { 1 })?;
+    fn value(&mut self, id: Id, depth: usize) -> Result<()> {
+        self.budget.spend(1)?;
         if depth > DEPTH_MAX {
             return Err(Error::too_deep());
         }
@@ -48,82 +62,120 @@ impl<'a, const KEEPS: bool> Reader<'a, KEEPS> {
         match &schema.types[id] {
             Type::Primitive(primitive) => self.primitive(*primitive),
             Type::Record(_, fields) => {
-                let mut object = KEEPS.then(Map::new);
+                self.emit(|json| json.push(b"{"))?;
                 for field in fields {
-                    let value = self.value(field.of, depth + 1);
-                    let value = value.map_err(|it| it.within(&field.name))?;
-                    if let Some(object) = &mut object {
-                        object.insert(self.copy(&field.name)?, value);
-                    }
+                    self.emit(|json| json.push_json_name(&field.name))?;
+                    let read = self.value(field.of, depth + 1);
+                    read.map_err(|error| error.within(&field.name))?;
                 }
-                Ok(object.map_or(Value::Null, Value::Object))
+                self.emit(|json| json.push(b"}"))
             }
             Type::Enum(_, symbols) => {
                 let symbol = self.choose(&symbols.names, "symbol")?;
-                self.kept(symbol)
+                self.emit(|json| json.push_json_string(symbol))
             }
-            Type::Fixed(_, size) => self.take(*size).map(Self::kept_bytes),
+            Type::Fixed(_, size) => {
+                let bytes = self.take(*size)?;
+                self.emit(|json| push_json_bytes(json, bytes))
+            }
             Type::Array(items) => self.collection(*items, false, depth),
             Type::Map(values) => self.collection(*values, true, depth),
             Type::Union(branches) => {
                 let branch = *self.choose(branches, "branch")?;
-                match self.value(branch, depth + 1)? {
-                    value if KEEPS && schema.name_of(branch) != "null" => {
-                        Ok(json!({ self.copy(schema.name_of(branch))?: value }))
-                    }
-                    _ => Ok(Value::Null),
+                if matches!(schema.types[branch], Type::Primitive(Primitive::Null)) {
+                    return self.primitive(Primitive::Null);
                 }
+                self.emit(|json| json.push(b"{"))?;
+                self.emit(|json| json.push_json_name(schema.name_of(branch)))?;
+                self.value(branch, depth + 1)?;
+                self.emit(|json| json.push(b"}"))
             }
         }
     }
 
-    fn primitive(&mut self, primitive: Primitive) -> Result<Value> {
-        Ok(match primitive {
-            Primitive::Null => Value::Null,
+    fn primitive(&mut self, primitive: Primitive) -> Result<()> {
+        match primitive {
+            Primitive::Null => self.emit(|json| json.push(b"null")),
             Primitive::Boolean => match self.array()? {
-                [byte @ (0 | 1)] => Value::Bool(byte == 1),
-                _ => return Err(Error::invalid("a boolean is 0 or 1")),
+                [byte @ (0 | 1)] => self.emit(|json| json.push_text(byte == 1)),
+                _ => Err(Error::invalid("a boolean is 0 or 1")),
             },
-            Primitive::Int => i32::try_from(self.long()?)
-                .map_err(|_large| Error::invalid("an int has 32 bits"))?
-                .into(),
-            Primitive::Long => self.long()?.into(),
-            Primitive::Float => Self::kept_number(f32::from_le_bytes(self.array()?)),
-            Primitive::Double => Self::kept_number(f64::from_le_bytes(self.array()?)),
-            Primitive::Bytes => Self::kept_bytes(self.bytes()?),
+            Primitive::Int => {
+                let number = i32::try_from(self.long()?);
+                let number = number.map_err(|_large| Error::invalid("an int has 32 bits"))?;
+                self.emit(|json| json.push_text(number))
+            }
+            Primitive::Long => {
+                let number = self.long()?;
+                self.emit(|json| json.push_text(number))
+            }
+            Primitive::Float => {
+                let number = f32::from_le_bytes(self.array()?);
+                self.emit(|json| json.push_json_float(number))
+            }
+            Primitive::Double => {
+                let number = f64::from_le_bytes(self.array()?);
+                self.emit(|json| json.push_json_double(number))
+            }
+            Primitive::Bytes => {
+                let bytes = self.bytes()?;
+                self.emit(|json| push_json_bytes(json, bytes))
+            }
             Primitive::String => {
                 let text = self.text()?;
-                self.kept(text)?
+                self.emit(|json| json.push_json_string(text))
             }
-        })
+        }
     }
 
     /// Arrays and maps come in blocks, each with a count; a negative count is followed by the block's size.
-    fn collection(&mut self, of: Id, is_map: bool, depth: usize) -> Result<Value> {
-        let (mut items, mut entries) = (Vec::new(), Vec::new());
+    fn collection(&mut self, of: Id, is_map: bool, depth: usize) -> Result<()> {
+        self.emit(|json| json.push(if is_map { b"{" } else { b"[" }))?;
+        let mut total = 0;
         loop {
             let count = self.long()?;
             match count {
-                0 if KEEPS && is_map => return Ok(Value::from_iter(entries)),
-                0 => return Ok(Value::Array(items)),
+                0 => return self.emit(|json| json.push(if is_map { b"}" } else { b"]" })),
                 ..0 => drop(self.long()?),
                 _ => {}
             }
+            total += count.unsigned_abs();
+            if total > ITEMS_MAX {
+                return Err(Error::invalid(format_args!(
+                    "it has more than {ITEMS_MAX} items"
+                )));
+            }
             for _ in 0..count.unsigned_abs() {
-                let key = is_map.then(|| self.text()).transpose()?;
-                let value = self.value(of, depth + 1)?;
-                match key {
-                    Some(key) if KEEPS => entries.push((key, value)),
-                    None if KEEPS => items.push(value),
-                    _ => {}
+                let before = self.rest.len();
+                if is_map {
+                    let key = self.text()?;
+                    self.emit(|json| json.push_json_name(key))?;
+                } else {
+                    self.emit(BoundedOutput::push_json_separator)?;
+                }
+                self.value(of, depth + 1)?;
+                // An item without bytes, such as null, is followed by identical items that need no check.
+                if self.rest.len() == before && self.json.is_none() {
+                    break;
                 }
             }
         }
+    }
+
+    /// Writes to the JSON text, if there is one, and pays for the bytes.
+    fn emit(&mut self, write: impl FnOnce(&mut BoundedOutput<'a>) -> Result<()>) -> Result<()> {
+        let Some(json) = &mut self.json else {
+            return Ok(());
+        };
+        let before = json.len();
+        write(json)?;
+        self.budget.spend((json.len() - before) / 4 + 1)
     }
 
     fn choose<'c, T>(&mut self, choices: &'c [T], what: &str) -> Result<&'c T> {
         let index = self.long()?;
-        let chosen = usize::try_from(index).ok().and_then(|it| choices.get(it));
+        let position = usize::try_from(index).ok();
+        let chosen = position.and_then(|position| choices.get(position));
         chosen.ok_or_else(|| Error::invalid(format_args!("there is no {what} {index}")))
     }
 
@@ -139,7 +191,14 @@ impl<'a, const KEEPS: bool> Reader<'a, KEEPS> {
     }
 
     fn long(&mut self) -> Result<i64> {
-        read_long(&mut self.rest).ok_or_else(ends_early)
+        let has_room = self.rest.len() >= 10;
+        read_long(&mut self.rest).ok_or_else(|| {
+            if has_room {
+                Error::invalid("a number has more than 64 bits")
+            } else {
+                ends_early()
+            }
+        })
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N]> {
@@ -149,35 +208,16 @@ impl<'a, const KEEPS: bool> Reader<'a, KEEPS> {
     fn take(&mut self, count: usize) -> Result<&'a [u8]> {
         self.rest.split_off(..count).ok_or_else(ends_early)
     }
+}
 
-    fn copy(&mut self, text: &str) -> Result<String> {
-        self.budget.spend(text.len() / 4)?;
-        Ok(text.to_owned())
-    }
-
-    fn kept(&mut self, text: &str) -> Result<Value> {
-        match KEEPS {
-            true => self.copy(text).map(Value::String),
-            false => Ok(Value::Null),
-        }
-    }
-
-    /// Each byte is the character of its number.
-    fn kept_bytes(bytes: &[u8]) -> Value {
-        let text = || bytes.iter().copied().map(char::from).collect();
-        KEEPS.then(text).map_or(Value::Null, Value::String)
-    }
-
-    /// By way of its shortest text, so that the float 0.1 is not 0.10000000149011612. JSON has no number for NaN.
-    fn kept_number(number: impl ToString) -> Value {
-        let Some(text) = KEEPS.then(|| number.to_string()) else {
-            return Value::Null;
-        };
-        match text.parse::<f64>() {
-            Ok(number) if number.is_finite() => json!(number),
-            _ => json!(text.replace("inf", "Infinity")),
-        }
-    }
+/// Avro writes each byte as the character with that code point.
+fn push_json_bytes(json: &mut BoundedOutput<'_>, bytes: &[u8]) -> Result<()> {
+    json.take_memory(2 * bytes.len())?;
+    let mut text = String::with_capacity(2 * bytes.len());
+    text.extend(bytes.iter().copied().map(char::from));
+    json.push_json_string(&text)?;
+    json.release_memory(2 * bytes.len());
+    Ok(())
 }
 
 fn ends_early() -> Error {

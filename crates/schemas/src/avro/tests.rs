@@ -2,8 +2,8 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use crate::Format::Avro;
-use crate::testing::{check, dependency, evolutions, parse, refusal};
-use crate::{Budget, Error, Schema};
+use crate::testing::{check, decode, dependency, encode, evolutions, parse, refusal};
+use crate::{Error, Schema};
 
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[
     {"name":"id","type":"long"}, {"name":"note","type":["null","string"],"default":null},
@@ -59,7 +59,10 @@ fn mistakes_are_named_with_their_place() {
             r#"{"type":"enum","name":"E","symbols":["A"],"default":"B"}"#,
             "none of the symbols",
         ),
-        (&"[".repeat(100_000), "recursion limit"),
+        (
+            &("[".repeat(100_000) + &"]".repeat(100_000)),
+            "recursion limit",
+        ),
     ] {
         assert!(
             refusal(Avro, text).contains(words),
@@ -85,26 +88,22 @@ fn a_type_of_a_dependency_stays_a_name() {
 
 #[test]
 fn json_becomes_the_bytes_of_the_specification_and_comes_back() {
-    let (schema, mut bytes) = (parse(Avro, ORDER), Vec::new());
+    let schema = parse(Avro, ORDER);
     let given = json!({"id": -65, "note": "ñ", "tags": {"a": [0.1]}, "state": "PAID"});
-    schema
-        .encode(&given, &mut bytes, &mut Budget::for_records(0))
-        .unwrap();
+    let bytes = encode(&schema, &given.to_string()).unwrap();
     assert_eq!(
         bytes,
         b"\x81\x01\x02\x04\xc3\xb1\x02\x02a\x02\xcd\xcc\xcc\x3d\0\0\x02\0"
     );
-    let read = schema
-        .decode(bytes[..].into(), &mut Budget::for_records(0))
-        .unwrap();
+    let read = decode(&schema, &bytes).unwrap();
     assert_eq!(
         read,
-        json!({"id": -65, "note": {"string": "ñ"}, "tags": {"a": [0.1]}, "state": "PAID", "next": null})
+        json!({"id": -65, "note": {"string": "ñ"}, "tags": {"a": [0.1]}, "state": "PAID", "next": null}).to_string()
     );
     assert!((0..bytes.len()).all(|end| check(&schema, &bytes[..end]).is_err()));
     assert!(check(&schema, [&bytes[..], &[0]].concat()).is_err());
     let typo = json!({"id": 1, "tags": {}, "state": "NEW", "nota": "x"});
-    let refused = schema.encode(&typo, &mut bytes, &mut Budget::for_records(0));
+    let refused = encode(&schema, &typo.to_string());
     assert_eq!(
         refused,
         Err(Error::invalid("nota: the schema has no such field"))
@@ -116,7 +115,7 @@ fn few_bytes_cannot_cause_endless_work() {
     let nulls = parse(Avro, r#"{"type":"array","items":"null"}"#);
     assert_eq!(
         check(&nulls, b"\xfe\xff\xff\xff\xff\xff\xff\xff\x7f"),
-        Err(Error::TooCostly)
+        Err(Error::invalid("it has more than 2147483647 items"))
     );
     let endless = parse(
         Avro,
@@ -134,7 +133,7 @@ proptest! {
     #[test]
     fn what_passes_the_check_is_decoded_and_nothing_else(bytes in prop::collection::vec(0_u8..4, 0..12)) {
         let schema = parse(Avro, ORDER);
-        let decoded = schema.decode(bytes[..].into(), &mut Budget::for_records(0));
+        let decoded = decode(&schema, &bytes);
         prop_assert_eq!(check(&schema, &bytes).is_ok(), decoded.is_ok());
     }
 }

@@ -1,38 +1,59 @@
-//! Writes Avro's binary encoding of a value in JSON.
+//! Converts JSON to Avro's binary encoding.
 //!
-//! A value of a union is `{"branch": value}`, as Avro wants it, or the value alone, as people write it.
+//! A value of a union is `{"branch": value}`, as in Avro's JSON encoding, or the bare value.
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::model::{Field, Id, Primitive, Schema, Type};
 use crate::budget::DEPTH_MAX;
-use crate::wire::write_long;
+use crate::json_document::{JsonDocument, JsonObject, JsonValue};
+use crate::memory::{BoundedOutput, is_exceeded};
+use crate::number::{self, FloatingPoint};
+use crate::wire::zigzag;
 use crate::{Budget, Error, Result};
 
 pub(crate) fn encode(
     schema: &Schema,
-    value: &Value,
+    json: &str,
     out: &mut Vec<u8>,
     budget: &mut Budget,
 ) -> Result<()> {
     let mut writer = Writer {
         schema,
-        out,
+        out: BoundedOutput::new(out, json.len()),
         budget,
+        is_in_default: false,
     };
-    writer.value(schema.root, value, 0)
+    writer.document(schema.root, json, 0)
 }
 
 struct Writer<'a> {
     schema: &'a Schema,
-    out: &'a mut Vec<u8>,
+    out: BoundedOutput<'a>,
     budget: &'a mut Budget,
+    /// An integer in a default is rounded to a `float` or `double` rather than refused, because the producer cannot
+    /// change it.
+    is_in_default: bool,
 }
 
 impl Writer<'_> {
-    fn value(&mut self, id: Id, value: &Value, depth: usize) -> Result<()> {
-        // Defaults make bytes that the request does not have, so each of them is paid for.
-        self.budget.spend(4 + value.as_str().map_or(0, str::len))?;
+    /// Writes the record itself, or a default.
+    fn document(&mut self, id: Id, json: &str, depth: usize) -> Result<()> {
+        self.budget.spend(json.len() / 4)?;
+        let document = JsonDocument::parse(json)?;
+        self.out.take_memory(document.size_bytes())?;
+        let written = self.value(id, document.root(), depth);
+        self.out.release_memory(document.size_bytes());
+        written
+    }
+
+    fn value(&mut self, id: Id, value: JsonValue<'_>, depth: usize) -> Result<()> {
+        // A union may convert the same value once for each branch.
+        let text_bytes = match value {
+            JsonValue::String(text) | JsonValue::Number(text) => text.len(),
+            _ => 0,
+        };
+        self.budget.spend(4 + text_bytes / 4)?;
         if depth > DEPTH_MAX {
             return Err(Error::too_deep());
         }
@@ -40,106 +61,149 @@ impl Writer<'_> {
         let mismatch = || Error::invalid(format_args!("{} is expected", schema.name_of(id)));
         match (&schema.types[id], value) {
             (Type::Primitive(primitive), _) => {
-                self.primitive(*primitive, value).ok_or_else(mismatch)?;
+                (self.primitive(*primitive, value)).unwrap_or_else(|| Err(mismatch()))
             }
-            (Type::Record(_, fields), Value::Object(object)) => {
-                self.record(fields, object, depth)?;
+            (Type::Record(_, fields), JsonValue::Object(object)) => {
+                self.record(fields, object, depth)
             }
-            (Type::Enum(_, symbols), Value::String(symbol)) => {
-                self.count(*symbols.indexes.get(symbol).ok_or_else(mismatch)?);
+            (Type::Enum(_, symbols), JsonValue::String(symbol)) => {
+                self.count(*symbols.indexes.get(symbol).ok_or_else(mismatch)?)
             }
-            (Type::Fixed(_, size), _) => {
-                let bytes = bytes_of(value).filter(|it| it.len() == *size);
-                self.out.extend(bytes.ok_or_else(mismatch)?);
+            (Type::Fixed(_, size), JsonValue::String(text)) if text.chars().count() == *size => {
+                self.characters_as_bytes(text)
             }
-            (Type::Array(of), Value::Array(items)) => {
-                self.block(*of, items.iter().map(|it| (None, it)), depth)?;
+            (Type::Array(of), JsonValue::Array(array)) => {
+                self.block(*of, array.items().map(|item| (None, item)), depth)
             }
-            (Type::Map(of), Value::Object(entries)) => {
-                self.block(*of, entries.iter().map(|(key, it)| (Some(key), it)), depth)?;
+            (Type::Map(of), JsonValue::Object(object)) => {
+                let entries = object.members().map(|(key, item)| (Some(key), item));
+                self.block(*of, entries, depth)
             }
-            (Type::Union(branches), _) => self.union(branches, value, depth)?,
-            _ => return Err(mismatch()),
+            (Type::Union(branches), _) => self.union(branches, value, depth),
+            _ => Err(mismatch()),
         }
-        Ok(())
     }
 
-    fn primitive(&mut self, primitive: Primitive, value: &Value) -> Option<()> {
-        match primitive {
-            Primitive::Null => value.as_null()?,
-            Primitive::Boolean => self.out.push(value.as_bool()?.into()),
-            Primitive::Int => write_long(i32::try_from(value.as_i64()?).ok()?.into(), self.out),
-            Primitive::Long => write_long(value.as_i64()?, self.out),
-            #[expect(
-                clippy::cast_possible_truncation,
-                reason = "the nearest float is meant"
-            )]
-            Primitive::Float => self.out.extend((number_of(value)? as f32).to_le_bytes()),
-            Primitive::Double => self.out.extend(number_of(value)?.to_le_bytes()),
-            Primitive::Bytes => self.bytes(&bytes_of(value)?),
-            Primitive::String => self.bytes(value.as_str()?.as_bytes()),
-        }
-        Some(())
+    /// Returns `None` if the value has the wrong JSON type.
+    fn primitive(&mut self, primitive: Primitive, value: JsonValue<'_>) -> Option<Result<()>> {
+        // `1.0` and `-0` are left to the `double` branch of a union.
+        let is_integer = |text: &str| !text.contains(['.', 'e', 'E']) && text != "-0";
+        Some(match (primitive, value) {
+            (Primitive::Null, JsonValue::Null) => Ok(()),
+            (Primitive::Boolean, JsonValue::Bool(value)) => self.out.push(&[value.into()]),
+            (Primitive::Int, JsonValue::Number(text)) if is_integer(text) => {
+                number::integer::<i32>(text).and_then(|number| self.long(number.into()))
+            }
+            (Primitive::Long, JsonValue::Number(text)) if is_integer(text) => {
+                number::integer(text).and_then(|number| self.long(number))
+            }
+            (Primitive::Float, _) => (self.floating::<f32>(value)?)
+                .and_then(|number| self.out.push(&number.to_le_bytes())),
+            (Primitive::Double, _) => (self.floating::<f64>(value)?)
+                .and_then(|number| self.out.push(&number.to_le_bytes())),
+            (Primitive::Bytes, JsonValue::String(text)) => {
+                (self.count(text.chars().count())).and_then(|()| self.characters_as_bytes(text))
+            }
+            (Primitive::String, JsonValue::String(text)) => self.string(text),
+            _ => return None,
+        })
     }
 
-    fn record(
-        &mut self,
-        fields: &[Field],
-        object: &Map<String, Value>,
-        depth: usize,
-    ) -> Result<()> {
+    fn floating<T: FloatingPoint>(&self, value: JsonValue<'_>) -> Option<Result<T>> {
+        match value {
+            JsonValue::Number(text) if self.is_in_default => Some(number::nearest(text)),
+            JsonValue::Number(text) => Some(number::floating(text)),
+            JsonValue::String(text) if number::is_non_finite(text) => Some(number::nearest(text)),
+            _ => None,
+        }
+    }
+
+    fn record(&mut self, fields: &[Field], object: JsonObject<'_>, depth: usize) -> Result<()> {
         let mut given = 0;
         for field in fields {
-            given += usize::from(object.contains_key(&field.name));
-            let written = match object.get(&field.name).or(field.default.as_ref()) {
-                Some(value) => self.value(field.of, value, depth + 1),
-                None => Err(Error::invalid("the field is missing")),
+            let written = match (object.get(&field.name), &field.default) {
+                (Some(value), _) => {
+                    given += 1;
+                    self.value(field.of, value, depth + 1)
+                }
+                (None, Some(default)) => self.default(field.of, default, depth + 1),
+                (None, None) => Err(Error::invalid("the field is missing")),
             };
-            written.map_err(|it| it.within(&field.name))?;
+            written.map_err(|error| error.within(&field.name))?;
         }
         if given == object.len() {
             return Ok(());
         }
-        self.budget.spend(fields.len() * given / 4)?;
-        let mut keys = object.keys();
-        let unknown = keys.find(|key| fields.iter().all(|field| field.name != **key));
-        Err(Error::invalid("the schema has no such field").within(unknown.map_or("", |it| it)))
+        self.budget.spend(fields.len() * given / 4 + object.len())?;
+        if let Some(name) = object.repeated_names().next() {
+            return Err(Error::invalid("the field occurs more than once").within(name));
+        }
+        let mut names = object.members().map(|(name, _)| name);
+        let unknown = names.find(|name| fields.iter().all(|field| field.name != *name));
+        Err(Error::invalid("the schema has no such field").within(unknown.unwrap_or_default()))
+    }
+
+    fn default(&mut self, id: Id, default: &Value, depth: usize) -> Result<()> {
+        if default.is_null() {
+            return self.value(id, JsonValue::Null, depth);
+        }
+        // A default may leave out fields that have defaults themselves, so many of these texts can exist at once.
+        let json = default.to_string();
+        self.out.take_memory(json.capacity())?;
+        let was_in_default = std::mem::replace(&mut self.is_in_default, true);
+        let written = self.document(id, &json, depth);
+        self.is_in_default = was_in_default;
+        self.out.release_memory(json.capacity());
+        written
     }
 
     fn block<'v>(
         &mut self,
         of: Id,
-        items: impl ExactSizeIterator<Item = (Option<&'v String>, &'v Value)>,
+        items: impl ExactSizeIterator<Item = (Option<&'v str>, JsonValue<'v>)>,
         depth: usize,
     ) -> Result<()> {
         if items.len() > 0 {
-            self.count(items.len());
+            self.count(items.len())?;
         }
         for (key, item) in items {
             if let Some(key) = key {
-                self.budget.spend(key.len())?;
-                self.bytes(key.as_bytes());
+                self.budget.spend_bytes(key.len())?;
+                self.string(key)?;
             }
             self.value(of, item, depth + 1)?;
         }
-        self.count(0);
-        Ok(())
+        self.count(0)
     }
 
-    fn union(&mut self, branches: &[Id], value: &Value, depth: usize) -> Result<()> {
+    /// Writes the branch that the value names, else the first that keeps the bare value as it is, else the first that
+    /// takes it.
+    fn union(&mut self, branches: &[Id], value: JsonValue<'_>, depth: usize) -> Result<()> {
         self.budget.spend(branches.len())?;
         let (schema, start) = (self.schema, self.out.len());
-        let wrapped = value.as_object().filter(|it| it.len() == 1);
-        let named = branches.iter().enumerate().filter_map(|(index, id)| {
-            let inner = wrapped?.get(schema.name_of(*id))?;
-            Some((index, inner))
+        let named = branches
+            .iter()
+            .enumerate()
+            .filter_map(|(index, id)| match value {
+                JsonValue::Object(object) if object.len() == 1 => {
+                    Some((index, object.get(schema.name_of(*id))?))
+                }
+                _ => None,
+            });
+        let is_in_default = self.is_in_default;
+        let bare = [0, 1, 2].into_iter().flat_map(|wanted| {
+            let has_rank = move |index: &usize| {
+                let of = &schema.types[branches[*index]];
+                wanted == if is_in_default { 0 } else { rank(of, value) }
+            };
+            (0..branches.len()).filter(has_rank)
         });
-        let bare = (0..branches.len()).map(|index| (index, value));
         let mut refusal = None;
-        for (index, value) in named.chain(bare) {
-            self.count(index);
+        for (index, value) in named.chain(bare.map(|index| (index, value))) {
+            self.count(index)?;
             match self.value(branches[index], value, depth + 1) {
-                // That it is not null is no news.
+                Err(error) if is_exceeded(&error) => return Err(error),
+                // The error of another branch says more than "null is expected".
                 Err(Error::Invalid(_)) if schema.name_of(branches[index]) == "null" => {}
                 Err(error @ Error::Invalid(_)) => drop(refusal.get_or_insert(error)),
                 done => return done,
@@ -149,26 +213,40 @@ impl Writer<'_> {
         Err(refusal.unwrap_or_else(|| Error::invalid("no branch of the union matches")))
     }
 
-    fn bytes(&mut self, bytes: &[u8]) {
-        self.count(bytes.len());
-        self.out.extend(bytes);
+    fn characters_as_bytes(&mut self, text: &str) -> Result<()> {
+        let too_large =
+            |_large| Error::invalid("a character that stands for a byte is above U+00FF");
+        text.chars().try_for_each(|character| {
+            self.out
+                .push(&[u8::try_from(character).map_err(too_large)?])
+        })
     }
 
-    fn count(&mut self, count: usize) {
-        write_long(i64::try_from(count).unwrap_or(i64::MAX), self.out);
+    fn string(&mut self, text: &str) -> Result<()> {
+        self.count(text.len())?;
+        self.out.push(text.as_bytes())
+    }
+
+    fn count(&mut self, count: usize) -> Result<()> {
+        self.long(i64::try_from(count).unwrap_or(i64::MAX))
+    }
+
+    fn long(&mut self, number: i64) -> Result<()> {
+        self.out.push_varint(zigzag(number))
     }
 }
 
-fn bytes_of(value: &Value) -> Option<Vec<u8>> {
-    let characters = value.as_str()?.chars();
-    characters.map(|it| u8::try_from(it).ok()).collect()
-}
-
-fn number_of(value: &Value) -> Option<f64> {
-    match value.as_str() {
-        Some("NaN") => Some(f64::NAN),
-        Some("Infinity") => Some(f64::INFINITY),
-        Some("-Infinity") => Some(f64::NEG_INFINITY),
-        _ => value.as_f64(),
+/// The order in which the branches of a union are tried for a bare value: 0 if the branch does not change the value, 1
+/// if it reads a string as a number, and 2 if it loses digits that a `double` keeps.
+fn rank(of: &Type, value: JsonValue<'_>) -> u8 {
+    match (of, value) {
+        (Type::Primitive(Primitive::Float | Primitive::Double), JsonValue::String(_)) => 1,
+        (Type::Primitive(Primitive::Float), JsonValue::Number(text)) => {
+            let is_exact = text
+                .parse()
+                .is_ok_and(|float: f32| number::is_exact(float, text));
+            if is_exact { 0 } else { 2 }
+        }
+        _ => 0,
     }
 }

@@ -1,17 +1,19 @@
 //! Checks a value against the rules of a JSON schema.
 
 use std::cmp::Ordering;
-use std::collections::HashSet;
 
-use serde_json::{Map, Number, Value};
+use serde_json::{Number, Value};
 
-use super::model::{Bound, Id, Keywords, Rule, Schema, identity, is_multiple, order, types};
-use crate::budget::DEPTH_MAX;
+use super::identity::{parse_number, push_identity};
+use super::model::{Bound, Id, Keywords, Rule, Schema, is_multiple, order, types};
+use crate::budget::{DEPTH_MAX, shown};
+use crate::json_document::{JsonArray, JsonDocument, JsonObject, JsonValue};
 use crate::{Budget, Error, Result};
 
-pub(crate) fn check(schema: &Schema, value: &Value, budget: &mut Budget) -> Result<()> {
+pub(crate) fn check(schema: &Schema, text: &str, budget: &mut Budget) -> Result<()> {
+    let document = JsonDocument::parse(text)?;
     let mut checker = Checker { schema, budget };
-    match checker.rule(schema.root, value, &mut None, 0) {
+    match checker.rule(schema.root, document.root(), &mut None, 0) {
         Ok(()) => Ok(()),
         Err(Stop::Fatal(error)) => Err(error),
         Err(Stop::Mismatch(reason, path)) => {
@@ -21,9 +23,12 @@ pub(crate) fn check(schema: &Schema, value: &Value, budget: &mut Budget) -> Resu
     }
 }
 
-/// Whether one rule of a schema allows the value.
+/// Whether one rule of a schema allows a value of another schema.
 pub(super) fn allows(schema: &Schema, id: Id, value: &Value, budget: &mut Budget) -> Result<bool> {
-    match (Checker { schema, budget }).rule(id, value, &mut None, DEPTH_MAX / 2) {
+    let text = value.to_string();
+    budget.spend(text.len() / 4)?;
+    let document = JsonDocument::parse(&text)?;
+    match (Checker { schema, budget }).rule(id, document.root(), &mut None, DEPTH_MAX / 2) {
         Ok(()) => Ok(true),
         Err(Stop::Mismatch(..)) => Ok(false),
         Err(Stop::Fatal(_)) => Err(Error::TooCostly),
@@ -44,9 +49,9 @@ impl From<Error> for Stop {
 }
 
 impl Stop {
-    fn within(mut self, name: impl ToString) -> Self {
+    fn within(mut self, name: &str) -> Self {
         if let Self::Mismatch(_, path) = &mut self {
-            path.push(name.to_string());
+            path.push(shown(name).to_owned());
         }
         self
     }
@@ -61,8 +66,8 @@ fn require(is_true: bool, otherwise: &'static str) -> Checked {
     }
 }
 
-/// The places of the properties or items that a rule has looked at. `None` unless an `unevaluated…` keyword asks.
-type Evaluated = Option<Vec<usize>>;
+/// One bit for each property or item, set if a rule has evaluated it. `None` unless an `unevaluated…` keyword needs it.
+type Evaluated = Option<Vec<u64>>;
 
 struct Checker<'a> {
     schema: &'a Schema,
@@ -70,7 +75,13 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    fn rule(&mut self, id: Id, value: &Value, seen: &mut Evaluated, depth: usize) -> Checked {
+    fn rule(
+        &mut self,
+        id: Id,
+        value: JsonValue<'_>,
+        seen: &mut Evaluated,
+        depth: usize,
+    ) -> Checked {
         self.budget.spend(1)?;
         if depth > DEPTH_MAX {
             return Err(Error::too_deep().into());
@@ -102,7 +113,11 @@ impl Checker<'_> {
                 properties,
                 items,
             } => {
-                let rest = if value.is_object() { properties } else { items };
+                let rest = if matches!(value, JsonValue::Object(_)) {
+                    properties
+                } else {
+                    items
+                };
                 self.unevaluated(*inner, *rest, value, seen, depth)
             }
         }
@@ -111,18 +126,21 @@ impl Checker<'_> {
     fn matches(
         &mut self,
         id: Id,
-        value: &Value,
+        value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
     ) -> Result<bool> {
-        let before = seen.as_ref().map_or(0, Vec::len);
-        match self.rule(id, value, seen, depth) {
-            Ok(()) => Ok(true),
-            Err(Stop::Fatal(error)) => Err(error),
-            Err(Stop::Mismatch(..)) => {
-                seen.iter_mut().for_each(|seen| seen.truncate(before));
-                Ok(false)
+        // What a failed branch has evaluated does not count.
+        let mut own = seen.as_ref().map(|seen| vec![0; seen.len()]);
+        self.budget.spend(own.as_ref().map_or(0, Vec::len) / 8)?;
+        match self.rule(id, value, &mut own, depth) {
+            Ok(()) => {
+                let words = seen.iter_mut().flatten().zip(own.iter().flatten());
+                words.for_each(|(word, added)| *word |= added);
+                Ok(true)
             }
+            Err(Stop::Fatal(error)) => Err(error),
+            Err(Stop::Mismatch(..)) => Ok(false),
         }
     }
 
@@ -130,7 +148,7 @@ impl Checker<'_> {
         &mut self,
         ids: &[Id],
         enough: usize,
-        value: &Value,
+        value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
     ) -> Result<usize> {
@@ -148,24 +166,30 @@ impl Checker<'_> {
         &mut self,
         inner: Id,
         rest: Option<Id>,
-        value: &Value,
+        value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
     ) -> Checked {
         let Some(rest) = rest else {
             return self.rule(inner, value, seen, depth);
         };
-        let mut own = Some(Vec::new());
+        let (object, array) = match value {
+            JsonValue::Object(object) => (Some(object), None),
+            JsonValue::Array(array) => (None, Some(array)),
+            _ => (None, None),
+        };
+        let count = object.map_or(0, JsonObject::len) + array.map_or(0, JsonArray::len);
+        self.budget.spend(count / 4)?;
+        let mut own = Some(vec![0; count.div_ceil(64)]);
         self.rule(inner, value, &mut own, depth)?;
-        let own: HashSet<usize> = own.into_iter().flatten().collect();
-        let entries = value.as_object().into_iter().flatten();
-        let entries = entries.map(|(name, value)| (name.as_str(), value));
-        let items = value.as_array().into_iter().flatten();
-        let parts = entries.chain(items.map(|item| ("an item", item)));
+        let own = own.unwrap_or_default();
+        let members = object.into_iter().flat_map(JsonObject::members);
+        let items = array.into_iter().flat_map(JsonArray::items);
+        let parts = members.chain(items.map(|item| ("an item", item)));
         for (index, (name, part)) in parts.enumerate() {
-            if !own.contains(&index) {
+            if own[index / 64] & (1 << (index % 64)) == 0 {
                 let checked = self.rule(rest, part, &mut None, depth);
-                checked.map_err(|it| it.within(name))?;
+                checked.map_err(|stop| stop.within(name))?;
             }
             note(seen, index);
         }
@@ -175,29 +199,47 @@ impl Checker<'_> {
     fn keywords(
         &mut self,
         rule: &Keywords,
-        value: &Value,
+        value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
     ) -> Checked {
+        let mut number = None;
+        let own_type = match value {
+            JsonValue::Null => types::NULL,
+            JsonValue::Bool(_) => types::BOOLEAN,
+            JsonValue::Number(text) => {
+                self.budget.spend(text.len() / 8)?;
+                type_of_number(number.insert(parse_number(text)?))
+            }
+            JsonValue::String(_) => types::STRING,
+            JsonValue::Array(_) => types::ARRAY,
+            JsonValue::Object(_) => types::OBJECT,
+        };
         let allowed = rule.types.unwrap_or(types::ALL);
-        require(allowed & type_of(value) != 0, "it has the wrong type")?;
+        require(allowed & own_type != 0, "it has the wrong type")?;
         if let Some(values) = &rule.values {
-            let is_listed = values.contains_key(&self.identity(value)?);
-            require(is_listed, "it is none of the allowed values")?;
+            let mut identity = String::new();
+            self.push_identity(value, &mut identity)?;
+            require(
+                values.contains_key(&identity),
+                "it is none of the allowed values",
+            )?;
         }
         match value {
-            Value::Number(number) => check_number(rule, number),
-            Value::String(text) => self.string(rule, text),
-            Value::Array(items) => self.array(rule, items, seen, depth),
-            Value::Object(object) => {
+            JsonValue::String(text) => self.string(rule, text),
+            JsonValue::Array(array) => self.array(rule, array, seen, depth),
+            JsonValue::Object(object) => {
                 self.object(rule, object, seen, depth)?;
-                self.budget.spend(rule.dependencies.len())?;
-                let dependencies = rule.dependencies.iter();
-                let present = dependencies.filter(|(name, _)| object.contains_key(*name));
-                let mut ids = present.flat_map(|(_, ids)| ids);
-                ids.try_for_each(|id| self.rule(*id, value, seen, depth))
+                for (name, ids) in &rule.dependencies {
+                    self.budget.spend_bytes(name.len())?;
+                    if object.get(name).is_some() {
+                        ids.iter()
+                            .try_for_each(|id| self.rule(*id, value, seen, depth))?;
+                    }
+                }
+                Ok(())
             }
-            Value::Null | Value::Bool(_) => Ok(()),
+            _ => number.map_or(Ok(()), |number| check_number(rule, &number)),
         }
     }
 
@@ -217,18 +259,18 @@ impl Checker<'_> {
     fn array(
         &mut self,
         rule: &Keywords,
-        items: &[Value],
+        array: JsonArray<'_>,
         seen: &mut Evaluated,
         depth: usize,
     ) -> Checked {
-        let is_allowed = rule.item_count.allow(items.len());
+        let is_allowed = rule.item_count.allow(array.len());
         require(is_allowed, "it has too few or too many items")?;
-        self.budget.spend(items.len() / 4)?;
-        let (mut contained, mut distinct) = (0, HashSet::new());
-        for (index, item) in items.iter().enumerate() {
+        self.budget.spend(array.len() / 4)?;
+        let mut contained = 0;
+        for (index, item) in array.items().enumerate() {
             if let Some(id) = rule.prefix_items.get(index).copied().or(rule.items) {
                 let checked = self.rule(id, item, &mut None, depth);
-                checked.map_err(|it| it.within(index))?;
+                checked.map_err(|stop| stop.within(&index.to_string()))?;
                 note(seen, index);
             }
             if let Some((id, _)) = rule.contains
@@ -237,32 +279,60 @@ impl Checker<'_> {
                 contained += 1;
                 note(seen, index);
             }
-            if rule.has_unique_items {
-                let is_new = distinct.insert(self.identity(item)?);
-                require(is_new, "it has an item twice")?;
-            }
         }
-        let is_allowed = rule.contains.is_none_or(|(_, it)| it.allow(contained));
+        if rule.has_unique_items {
+            require(self.are_distinct(array)?, "it has an item twice")?;
+        }
+        let is_allowed = rule
+            .contains
+            .is_none_or(|(_, counts)| counts.allow(contained));
         require(is_allowed, "too few or too many items match \"contains\"")
     }
 
+    /// Keeps the identities in one buffer, because a set of strings takes many times the size of short items.
+    fn are_distinct(&mut self, array: JsonArray<'_>) -> Result<bool> {
+        self.budget.spend(4 * array.len())?;
+        let (mut identities, mut spans) = (String::new(), Vec::with_capacity(array.len()));
+        let length = |identities: &String| u32::try_from(identities.len()).map_err(Error::invalid);
+        for item in array.items() {
+            let start = length(&identities)?;
+            self.push_identity(item, &mut identities)?;
+            spans.push((start, length(&identities)?));
+        }
+        let identity = |&(start, end): &(u32, u32)| &identities[start as usize..end as usize];
+        spans.sort_unstable_by_key(identity);
+        Ok(spans
+            .windows(2)
+            .all(|pair| identity(&pair[0]) != identity(&pair[1])))
+    }
+
+    /// A name that occurs more than once counts as one property, and each of its values is checked: readers differ in
+    /// which one they take.
     fn object(
         &mut self,
         rule: &Keywords,
-        object: &Map<String, Value>,
+        object: JsonObject<'_>,
         seen: &mut Evaluated,
         depth: usize,
     ) -> Checked {
-        let is_allowed = rule.property_count.allow(object.len());
-        require(is_allowed, "it has too few or too many properties")?;
+        if rule.property_count != Default::default() {
+            let name_bytes: usize = object.members().map(|(name, _)| 16 + name.len()).sum();
+            self.budget.spend_bytes(name_bytes)?;
+            let count = object.len() - object.repeated_names().count();
+            require(
+                rule.property_count.allow(count),
+                "it has too few or too many properties",
+            )?;
+        }
         for name in &rule.required {
             self.budget.spend_bytes(name.len())?;
-            require(object.contains_key(name), "it is missing").map_err(|it| it.within(name))?;
+            require(object.get(name).is_some(), "it is missing")
+                .map_err(|stop| stop.within(name))?;
         }
-        for (index, (name, value)) in object.iter().enumerate() {
+        for (index, (name, value)) in object.members().enumerate() {
             self.budget.spend_bytes(name.len())?;
             let is_evaluated = self.property(rule, name, value, depth);
-            if is_evaluated.map_err(|it| it.within(name))? {
+            if is_evaluated.map_err(|stop| stop.within(name))? {
                 note(seen, index);
             }
         }
@@ -274,11 +344,11 @@ impl Checker<'_> {
         &mut self,
         rule: &Keywords,
         name: &str,
-        value: &Value,
+        value: JsonValue<'_>,
         depth: usize,
     ) -> Result<bool, Stop> {
         if let Some(id) = rule.property_names {
-            self.rule(id, &Value::from(name), &mut None, depth)?;
+            self.rule(id, JsonValue::String(name), &mut None, depth)?;
         }
         let own = rule.properties.get(name);
         let mut has_rule = own.is_some();
@@ -299,23 +369,27 @@ impl Checker<'_> {
         }
     }
 
-    fn identity(&mut self, value: &Value) -> Result<String> {
-        let identity = identity(value);
-        self.budget.spend(identity.len() / 2 + 1)?;
-        Ok(identity)
+    fn push_identity(&mut self, value: JsonValue<'_>, out: &mut String) -> Result<()> {
+        let before = out.len();
+        push_identity(value, out)?;
+        self.budget.spend((out.len() - before) / 2 + 1)
     }
 }
 
 fn note(seen: &mut Evaluated, index: usize) {
-    seen.iter_mut().for_each(|seen| seen.push(index));
+    if let Some(seen) = seen {
+        seen[index / 64] |= 1 << (index % 64);
+    }
 }
 
 fn check_number(rule: &Keywords, number: &Number) -> Checked {
     let keeps = |bounds: &[Bound], side| {
-        bounds.iter().all(|it| match order(number, &it.limit) {
-            Ordering::Equal => !it.is_exclusive,
-            other => other == side,
-        })
+        bounds
+            .iter()
+            .all(|bound| match order(number, &bound.limit) {
+                Ordering::Equal => !bound.is_exclusive,
+                other => other == side,
+            })
     };
     require(keeps(&rule.minimum, Ordering::Greater), "it is too small")?;
     require(keeps(&rule.maximum, Ordering::Less), "it is too large")?;
@@ -323,12 +397,19 @@ fn check_number(rule: &Keywords, number: &Number) -> Checked {
     require(is_fitting, "it is no multiple of \"multipleOf\"")
 }
 
+fn type_of_number(number: &Number) -> u8 {
+    if number.as_f64().is_some_and(|double| double.fract() != 0.0) {
+        types::FRACTION
+    } else {
+        types::INTEGER
+    }
+}
+
 pub(super) fn type_of(value: &Value) -> u8 {
     match value {
         Value::Null => types::NULL,
         Value::Bool(_) => types::BOOLEAN,
-        Value::Number(it) if it.as_f64().is_some_and(|it| it.fract() != 0.0) => types::FRACTION,
-        Value::Number(_) => types::INTEGER,
+        Value::Number(number) => type_of_number(number),
         Value::String(_) => types::STRING,
         Value::Array(_) => types::ARRAY,
         Value::Object(_) => types::OBJECT,

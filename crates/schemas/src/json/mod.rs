@@ -5,6 +5,8 @@
 mod check;
 mod compare;
 mod documents;
+mod identity;
+mod meta_schema;
 mod model;
 mod parse;
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use serde_json::{Number, Value};
 
-use crate::pattern::Pattern;
+use crate::json_text::LiteralTree;
+use crate::pattern::{Pattern, PatternReport};
 
 pub(super) type Id = usize;
 
@@ -18,8 +19,9 @@ pub(super) const NOTHING: Id = 1;
 pub(crate) struct Schema {
     pub(super) rules: Vec<Rule>,
     pub(super) root: Id,
-    pub(super) json: Value,
-    pub(super) pattern_bytes: usize,
+    pub(super) text: Box<str>,
+    pub(super) title: Option<String>,
+    pub(crate) patterns: PatternReport,
 }
 
 #[derive(Debug)]
@@ -81,7 +83,7 @@ pub(super) mod types {
 pub(super) struct Keywords {
     /// `None`: all.
     pub(super) types: Option<u8>,
-    /// `enum` or `const`, by their [`identity`].
+    /// `enum` or `const`, by their [`identity`](super::identity::identity).
     pub(super) values: Option<BTreeMap<String, Value>>,
     pub(super) minimum: Vec<Bound>,
     pub(super) maximum: Vec<Bound>,
@@ -135,55 +137,52 @@ impl Counts {
 
 impl Schema {
     pub(crate) fn canonical(&self, is_normalised: bool) -> String {
-        let mut json = self.json.clone();
+        let Ok(mut json) = LiteralTree::parse(&self.text) else {
+            return self.text.to_string();
+        };
         if is_normalised {
-            json.sort_all_objects();
+            json.tree.sort_all_objects();
         }
-        json.to_string()
+        json.write(&json.tree)
     }
 
     pub(crate) fn title(&self) -> Option<&str> {
-        self.json.get("title")?.as_str()
+        self.title.as_deref()
     }
 
     pub(crate) fn size_bytes(&self) -> usize {
-        self.pattern_bytes + self.rules.len() * size_of::<Keywords>()
+        self.patterns.size_bytes + self.rules.len() * size_of::<Keywords>()
     }
 }
 
 /// Integers are compared exactly, since a double has only 53 bits.
 pub(super) fn order(one: &Number, other: &Number) -> Ordering {
-    match (one.as_i128(), other.as_i128()) {
+    match (exact_integer(one), exact_integer(other)) {
         (Some(one), Some(other)) => one.cmp(&other),
         _ => (one.as_f64().partial_cmp(&other.as_f64())).unwrap_or(Ordering::Equal),
     }
 }
 
+/// The value of an integer of about 64 bits, also if it is written like `1.0` or `1e19`.
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "the double is whole and in range"
+)]
+fn exact_integer(number: &Number) -> Option<i128> {
+    let is_whole = |double: &f64| double.fract() == 0.0 && double.abs() < 2e19;
+    (number.as_i128()).or_else(|| {
+        number
+            .as_f64()
+            .filter(is_whole)
+            .map(|double| double as i128)
+    })
+}
+
 pub(super) fn is_multiple(number: &Number, of: &Number) -> bool {
-    if let (Some(number), Some(of)) = (number.as_i128(), of.as_i128()) {
+    if let (Some(number), Some(of)) = (exact_integer(number), exact_integer(of)) {
         return number.checked_rem(of) == Some(0);
     }
     let quotient = number.as_f64().unwrap_or(f64::NAN) / of.as_f64().unwrap_or(f64::NAN);
     // 19.99 is a multiple of 0.01, although neither is exactly a double.
     (quotient - quotient.round()).abs() <= quotient.abs() * 4.0 * f64::EPSILON
-}
-
-/// A text that is the same for values that JSON Schema calls equal, such as 1 and 1.0.
-pub(super) fn identity(value: &Value) -> String {
-    match value {
-        Value::Number(number) if number.is_f64() => {
-            (number.as_f64().unwrap_or_default() + 0.0).to_string()
-        }
-        Value::Array(items) => {
-            let items: Vec<_> = items.iter().map(identity).collect();
-            format!("[{}]", items.join(","))
-        }
-        Value::Object(object) => {
-            let entry = |(key, value)| format!("{key:?}:{}", identity(value));
-            let mut entries: Vec<_> = object.iter().map(entry).collect();
-            entries.sort_unstable();
-            format!("{{{}}}", entries.join(","))
-        }
-        other => other.to_string(),
-    }
 }

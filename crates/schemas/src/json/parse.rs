@@ -5,7 +5,9 @@ use std::collections::{BTreeSet, HashMap};
 use serde_json::{Map, Number, Value};
 
 use super::documents::Documents;
-use super::model::{ANYTHING, Bound, Counts, Id, Keywords, NOTHING, Rule, Schema, identity, types};
+use super::identity::identity;
+use super::model::{ANYTHING, Bound, Counts, Id, Keywords, NOTHING, Rule, Schema, types};
+use crate::lexer::without_comments;
 use crate::pattern::{Dialect, Patterns};
 use crate::{Dependency, Error, Result};
 
@@ -20,10 +22,6 @@ const PLAIN: &str = "type enum const minimum maximum exclusiveMinimum exclusiveM
                      dependentRequired dependentSchemas";
 
 pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
-    let read = |text: &str| {
-        let json = serde_json::from_str::<Value>(text);
-        json.map_err(|error| Error::invalid(format_args!("it is no JSON: {error}")))
-    };
     let json = read(text)?;
     let others = dependencies.iter();
     let others = others.map(|it| read(&it.text).map_err(|error| error.within(&it.name)));
@@ -33,18 +31,30 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
         parser.documents.add(&dependency.name, other)?;
     }
     parser.documents.add("", &json)?;
+    parser.documents.add_meta_schemas()?;
     parser.rules = vec![Rule::All(Vec::new()), Rule::Any(Vec::new())];
     let root = parser.id_of(&json)?;
     while let Some((id, value, object)) = parser.waiting.pop() {
         parser.rules[id] = parser.rule(value, object)?;
     }
-    let (rules, pattern_bytes) = (parser.rules, parser.patterns.size_bytes);
+    let (rules, patterns) = (parser.rules, parser.patterns.report);
     refuse_circles(&rules)?;
     Ok(Schema {
         rules,
         root,
-        json,
-        pattern_bytes,
+        text: text.into(),
+        title: json.get("title").and_then(Value::as_str).map(str::to_owned),
+        patterns,
+    })
+}
+
+fn read(text: &str) -> Result<Value> {
+    serde_json::from_str(text).map_err(|error| {
+        if without_comments(text) == text {
+            Error::not_json(error)
+        } else {
+            Error::invalid("a JSON schema cannot have comments; use \"$comment\"")
+        }
     })
 }
 
@@ -135,11 +145,15 @@ impl<'v> Parser<'v> {
 
     fn keywords(&mut self, object: &'v Object) -> Result<Keywords> {
         let listed = typed(object, "enum", "a list", Value::as_array)?.map(Vec::as_slice);
-        let values = object.get("const").map(std::slice::from_ref).or(listed);
+        let values = match (object.get("const"), listed) {
+            // A value has to satisfy both keywords.
+            (Some(only), Some(listed)) if !is_listed(only, listed) => Some(&[][..]),
+            (only, listed) => only.map(std::slice::from_ref).or(listed),
+        };
         let is_positive = |it: &&Number| it.as_f64() > Some(0.0);
         let positive = |it: &Value| it.as_number().filter(is_positive).cloned();
         let pattern = typed(object, "pattern", "a string", Value::as_str)?;
-        let pattern = pattern.map(|it| self.patterns.compile(it, Dialect::Ecma));
+        let pattern = pattern.map(|text| self.patterns.compile(text, Dialect::Ecma));
         let mut keywords = Keywords {
             types: typed(
                 object,
@@ -152,7 +166,7 @@ impl<'v> Parser<'v> {
             maximum: bounds(object, "maximum", "exclusiveMaximum")?,
             multiple_of: typed(object, "multipleOf", "a number above 0", positive)?,
             length: counts(object, "Length", 0)?,
-            pattern: pattern.transpose()?,
+            pattern,
             ..Keywords::default()
         };
         self.of_arrays(object, &mut keywords)?;
@@ -184,7 +198,7 @@ impl<'v> Parser<'v> {
             }
         }
         for (pattern, value) in entries(object, "patternProperties")? {
-            let pattern = self.patterns.compile(pattern, Dialect::Ecma)?;
+            let pattern = self.patterns.compile(pattern, Dialect::Ecma);
             let id = self.id_of(value)?;
             keywords.pattern_properties.push((pattern, id));
         }
@@ -262,6 +276,11 @@ fn entries<'v>(
 ) -> Result<impl Iterator<Item = (&'v String, &'v Value)> + use<'v>> {
     let entries = typed(object, key, "an object", Value::as_object)?;
     Ok(entries.into_iter().flatten())
+}
+
+fn is_listed(value: &Value, listed: &[Value]) -> bool {
+    let own = identity(value);
+    listed.iter().any(|other| identity(other) == own)
 }
 
 fn type_bits(value: &Value) -> Option<u8> {

@@ -2,43 +2,46 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use prost_reflect::prost::Message as _;
-use prost_reflect::{DynamicMessage, FileDescriptor, MessageDescriptor, SerializeOptions};
-use serde_json::Value;
+use prost_reflect::{FileDescriptor, MessageDescriptor};
 
-use super::imports::{Imports, OWN_NAME};
-use super::print::print;
-use super::walk::Walk;
+use super::compile::DeclaredFile;
+use super::from_json::from_json;
+use super::print::{PrintStyle, print};
+use super::to_json::to_json;
+use super::walk;
 use crate::wire::{Payload, read_long};
 use crate::{Budget, Dependency, Error, Result};
 
 #[derive(Debug)]
 pub(crate) struct Schema {
+    /// For records and comparisons: the features of editions have been applied to its fields.
     pub(crate) file: FileDescriptor,
+    declared: DeclaredFile,
 }
 
 impl Schema {
     pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self> {
-        let compile = |text: &str| {
-            let mut compiler =
-                protox::Compiler::with_file_resolver(Imports::new(text, dependencies));
-            // Only this form of the error has the line and the column.
-            let opened = compiler.open_file(OWN_NAME);
-            opened.map_err(|error| Error::invalid(format_args!("{error:?}")))?;
-            let file = compiler.descriptor_pool().get_file_by_name(OWN_NAME);
-            file.ok_or_else(|| Error::invalid("it has no file"))
-        };
         // The printed text is what a registry stores, so that has to compile. A descriptor may say what no text can.
-        let file = compile(&print(&compile(text)?, false))?;
-        Ok(Self { file })
+        let printed = print(
+            &DeclaredFile::compile(text, dependencies)?,
+            PrintStyle::Exact,
+            false,
+        );
+        let declared = DeclaredFile::compile(&printed, dependencies)?;
+        let file = declared.lowered()?;
+        Ok(Self { file, declared })
     }
 
     pub(crate) fn canonical(&self, is_normalised: bool) -> String {
-        print(&self.file, is_normalised)
+        print(&self.declared, PrintStyle::Exact, is_normalised)
+    }
+
+    pub(crate) fn rounded(&self, is_normalised: bool) -> String {
+        print(&self.declared, PrintStyle::Compiled, is_normalised)
     }
 
     pub(crate) fn serialized(&self) -> String {
-        STANDARD.encode(self.file.encode_to_vec())
+        STANDARD.encode(self.declared.encode())
     }
 
     pub(crate) fn message_name(&self, payload: Payload<'_>) -> Option<String> {
@@ -48,39 +51,38 @@ impl Schema {
     }
 
     pub(crate) fn check(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<()> {
-        self.walk(payload, false, budget).map(drop)
+        self.checked(payload, budget).map(drop)
     }
 
-    fn walk<'p>(
+    fn checked<'p>(
         &self,
         payload: Payload<'p>,
-        is_for_json: bool,
         budget: &mut Budget,
     ) -> Result<(MessageDescriptor, &'p [u8])> {
         let no_message = || Error::invalid("its message indexes name no message of the schema");
         let (message, bytes) = self.message(payload).ok_or_else(no_message)?;
-        Walk {
-            budget,
-            is_for_json,
-        }
-        .message(&message, &mut &bytes[..], None, 0)?;
+        walk::check(&message, bytes, budget)?;
         Ok((message, bytes))
     }
 
-    pub(crate) fn decode(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<Value> {
-        let options = SerializeOptions::new().skip_default_fields(false);
-        let (message, bytes) = self.walk(payload, true, budget)?;
-        let message = DynamicMessage::decode(message, bytes).map_err(Error::invalid)?;
-        let json = message.serialize_with_options(serde_json::value::Serializer, &options);
-        json.map_err(Error::invalid)
+    pub(crate) fn decode(
+        &self,
+        payload: Payload<'_>,
+        json: &mut Vec<u8>,
+        budget: &mut Budget,
+    ) -> Result<()> {
+        let (message, bytes) = self.checked(payload, budget)?;
+        to_json(&message, bytes, json, budget)
     }
 
-    pub(crate) fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Result<()> {
+    pub(crate) fn encode(&self, json: &str, out: &mut Vec<u8>, budget: &mut Budget) -> Result<()> {
         let first = self.file.messages().next();
         let first = first.ok_or_else(|| Error::invalid("the schema has no message"))?;
-        let message = DynamicMessage::deserialize(first, value).map_err(Error::invalid)?;
         out.push(0);
-        message.encode(out).map_err(Error::invalid)
+        let start = out.len();
+        from_json(&first, json, out, budget)?;
+        // Finds required fields that are missing.
+        walk::check(&first, &out[start..], budget)
     }
 
     /// The message that the indexes lead to, and its bytes. They are a count and a place on each level of nesting; the

@@ -1,8 +1,6 @@
-use serde_json::json;
-
 use crate::Format::Protobuf;
-use crate::testing::{check, dependency, evolutions, parse, refusal};
-use crate::{Budget, Schema};
+use crate::Schema;
+use crate::testing::{check, decode, dependency, encode, evolutions, parse, refusal};
 
 #[test]
 fn versions_follow_the_rules_for_updating_a_message() {
@@ -100,20 +98,11 @@ fn indexes_choose_the_message() {
         "syntax = 'proto3'; message Id { int32 n = 1; }",
     )];
     let text = "syntax = 'proto3'; import 'id.proto'; message A { Id id = 1; } message B { message C { string s = 1; } }";
-    let (schema, mut bytes) = (Schema::parse(Protobuf, text, &others).unwrap(), Vec::new());
-    schema
-        .encode(
-            &json!({"id": {"n": 7}}),
-            &mut bytes,
-            &mut Budget::for_records(0),
-        )
-        .unwrap();
+    let schema = Schema::parse(Protobuf, text, &others).unwrap();
+    let bytes = encode(&schema, r#"{"id": {"n": 7}}"#).unwrap();
     assert_eq!(bytes, b"\0\x0a\x02\x08\x07");
     let inner = &b"\x04\x02\0\x0a\x01x"[..];
-    assert_eq!(
-        schema.decode(inner.into(), &mut Budget::for_records(0)),
-        Ok(json!({"s": "x"}))
-    );
+    assert_eq!(decode(&schema, inner).as_deref(), Ok(r#"{"s":"x"}"#));
     assert_eq!(schema.record_name(inner.into()).as_deref(), Some("B.C"));
     for wrong in [&b"\0\x08\x07"[..], b"\x02\x04", b"\0\x0a\x02\x08", b""] {
         assert!(check(&schema, wrong).is_err(), "{wrong:?}");
@@ -127,9 +116,16 @@ fn mistakes_have_their_line_and_no_file_is_read() {
         refusal(Protobuf, &format!("option (r){} = 1;", ".r".repeat(50_000)))
             .contains("nested too deeply")
     );
-    // A descriptor with the syntax "editions".
-    assert!(refusal(Protobuf, "YghlZGl0aW9ucw==").contains("neither proto2 nor proto3"));
-    assert!(refusal(Protobuf, "import 'Cargo.toml';").contains("not found"));
+    // A descriptor with the syntax "editions" and no edition.
+    assert!(refusal(Protobuf, "YghlZGl0aW9ucw==").contains("is not supported"));
+    let unresolved = refusal(
+        Protobuf,
+        "import 'Cargo.toml'; message M { optional N n = 1; }",
+    );
+    assert!(
+        unresolved.contains("the import Cargo.toml has no reference"),
+        "{unresolved}"
+    );
     assert!(refusal(Protobuf, &"message M { /* } */".repeat(10_000)).contains("nested too deeply"));
 }
 
@@ -146,7 +142,7 @@ fn an_any_within_itself_is_not_decoded_for_ever() {
     };
     let record = [vec![0], (0..2000).fold(Vec::new(), wrap)].concat();
     assert_eq!(check(&schema, &record), Ok(()));
-    let decoded = schema.decode(record[..].into(), &mut Budget::for_records(0));
+    let decoded = decode(&schema, &record);
     assert!(
         decoded
             .unwrap_err()

@@ -1,81 +1,106 @@
-//! Checks a document against an XML schema.
+//! Checks a document against an XML schema, in one pass over its text.
 
-use roxmltree::Node;
+use std::borrow::Cow;
+use std::cell::Cell;
 
-use super::content::{next, start, takes};
-use super::document;
+use super::content::{Position, next, next_named, start};
 use super::model::{ANY_TYPE, Complex, Element, Name, Processing, Schema, Term, Type, TypeId};
+use super::reader::{StartTag, XmlEvent, XmlReader};
 use super::simple::Simple;
+use crate::memory::MemoryAllowance;
 use crate::{Budget, Error, Result};
 
 const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
+/// The copies of a text that may exist at once: with references replaced, joined, and with white space collapsed.
+const TEXT_COPIES_MAX: usize = 8;
 
 pub(crate) fn check(schema: &Schema, text: &str, budget: &mut Budget) -> Result<()> {
-    let document = document::read(text)?;
-    let root = document.root_element();
-    let checked = Checker { schema, budget }.global(root, Processing::Strict);
-    checked.map_err(|it| it.within(root.tag_name().name()))
+    let mut memory = MemoryAllowance::for_record(text.len());
+    memory.take(TEXT_COPIES_MAX * text.len())?;
+    let (reader, root) = XmlReader::open(text, budget)?;
+    let mut checker = Checker {
+        schema,
+        reader,
+        memory,
+        budget,
+    };
+    let checked = checker.global(&root, Processing::Strict);
+    checked.map_err(|error| error.within(root.local))?;
+    checker.reader.finish()
 }
 
+/// Each method that takes a tag is called right after the reader has returned that tag.
 struct Checker<'a> {
     schema: &'a Schema,
+    reader: XmlReader<'a>,
+    memory: MemoryAllowance,
     budget: &'a mut Budget,
 }
 
-impl Checker<'_> {
-    fn global(&mut self, node: Node<'_, '_>, processing: Processing) -> Result<()> {
-        let name = self.name(node.tag_name().namespace(), node.tag_name().name())?;
-        match (self.schema.roots.get(&name), processing) {
-            (_, Processing::Skip) | (None, Processing::Lax) => Ok(()),
-            (Some(id), _) => self.element(node, &self.schema.elements[*id]),
+impl<'a> Checker<'a> {
+    fn global(&mut self, tag: &StartTag<'_>, processing: Processing) -> Result<()> {
+        let (schema, space) = (self.schema, self.reader.namespace(tag.prefix)?);
+        let declared = schema.roots.get(&paid_name(space, tag.local, self.budget)?);
+        match (declared, processing) {
+            (_, Processing::Skip) | (None, Processing::Lax) => {
+                self.reader.skip_content(self.budget)
+            }
+            (Some(id), _) => self.element(tag, &schema.elements[*id]),
             (None, Processing::Strict) => Err(Error::invalid("the schema has no such element")),
         }
     }
 
-    fn element(&mut self, node: Node<'_, '_>, element: &Element) -> Result<()> {
+    fn element(&mut self, tag: &StartTag<'_>, element: &Element) -> Result<()> {
         let (schema, plain) = (self.schema, Complex::default());
-        let (complex, simple) = match &schema.types[self.type_of(node, element.of)?] {
-            Type::Any => return Ok(()),
+        let (complex, simple) = match &schema.types[self.type_of(tag, element.of)?] {
+            Type::Any => return self.reader.skip_content(self.budget),
             Type::Simple(simple) => (&plain, Some(simple)),
             Type::Complex(complex) if complex.is_abstract => {
                 return Err(Error::invalid("its type is abstract, so it needs xsi:type"));
             }
             Type::Complex(complex) => (&**complex, complex.text.as_ref()),
         };
-        self.attributes(node, complex)?;
-        let texts = node.children().filter(Node::is_text);
-        let text: String = texts.filter_map(|it| it.text()).collect();
-        let is_empty = text.is_empty() && node.first_element_child().is_none();
-        if matches!(
-            node.attribute((XSI, "nil")).map(str::trim),
-            Some("true" | "1")
-        ) {
-            let reason = "it is nil, and is not nillable or not empty";
-            return (element.is_nillable && is_empty)
-                .then_some(())
-                .ok_or_else(|| Error::invalid(reason));
+        self.attributes(tag, complex)?;
+        if matches!(self.xsi(tag, "nil").map(str::trim), Some("true" | "1")) {
+            return self.nil_content(element);
         }
+        let text = self.content(complex, simple.is_some())?;
         match simple {
-            Some(_) if is_empty && element.has_default => {}
-            Some(simple) => {
-                let fixed = element.fixed.as_deref().map(|it| simple.identity(it));
-                self.value(&text, simple, fixed.as_deref())?;
+            Some(simple) if !text.is_empty() || !element.has_default => {
+                let fixed = element.fixed.as_deref().map(|fixed| simple.identity(fixed));
+                self.value(&text, simple, fixed.as_deref())
             }
-            None if complex.is_mixed || text.trim_ascii().is_empty() => {}
-            None => return Err(Error::invalid("it may have no text")),
+            _ => Ok(()),
         }
-        self.children(node, complex)
+    }
+
+    fn nil_content(&mut self, element: &Element) -> Result<()> {
+        loop {
+            match self.reader.next(self.budget)? {
+                XmlEvent::Text(text) if text.is_empty() => {}
+                XmlEvent::End if element.is_nillable => return Ok(()),
+                _ => {
+                    return Err(Error::invalid(
+                        "it is nil, and is not nillable or not empty",
+                    ));
+                }
+            }
+        }
     }
 
     /// The declared type, or the one derived from it that `xsi:type` names.
-    fn type_of(&mut self, node: Node<'_, '_>, declared: TypeId) -> Result<TypeId> {
-        let Some(text) = node
-            .attribute((XSI, "type"))
-            .filter(|_| declared != ANY_TYPE)
-        else {
+    fn type_of(&mut self, tag: &StartTag<'_>, declared: TypeId) -> Result<TypeId> {
+        let Some(text) = self.xsi(tag, "type").filter(|_| declared != ANY_TYPE) else {
             return Ok(declared);
         };
-        let named = Name::resolve(text, node).and_then(|it| self.schema.named_types.get(&it));
+        let (prefix, local) = text.trim().split_once(':').unwrap_or(("", text.trim()));
+        let named = match self.reader.namespace(prefix) {
+            Ok(space) => self
+                .schema
+                .named_types
+                .get(&paid_name(space, local, self.budget)?),
+            Err(_undeclared) => None,
+        };
         let mut ancestor = named.copied();
         while let Some(id) = ancestor.filter(|id| *id != declared) {
             self.budget.spend(1)?;
@@ -92,28 +117,40 @@ impl Checker<'_> {
         }
     }
 
-    fn attributes(&mut self, node: Node<'_, '_>, complex: &Complex) -> Result<()> {
-        for given in node.attributes().filter(|it| it.namespace() != Some(XSI)) {
-            let name = self.name(given.namespace(), given.name())?;
+    /// The value of `xsi:type` or `xsi:nil`.
+    fn xsi<'g>(&self, tag: &'g StartTag<'_>, local: &str) -> Option<&'g str> {
+        let mut named = tag.attributes.iter().filter(|given| given.local == local);
+        let found = named.find(|given| self.reader.attribute_namespace(given) == Ok(XSI));
+        found.map(|given| &*given.value)
+    }
+
+    fn attributes(&mut self, tag: &StartTag<'_>, complex: &Complex) -> Result<()> {
+        for given in &tag.attributes {
+            let space = self.reader.attribute_namespace(given)?;
+            if space == XSI {
+                continue;
+            }
+            let name = paid_name(space, given.local, self.budget)?;
+            let wildcard = complex.any_attribute.as_ref();
             let checked = match complex.attributes.get(&name) {
-                Some(declared) => {
-                    self.value(given.value(), &declared.of, declared.fixed.as_deref())
-                }
-                None if (complex.any_attribute.as_ref())
-                    .is_some_and(|it| it.allows(&name.space)) =>
-                {
-                    Ok(())
-                }
+                Some(declared) => self.value(&given.value, &declared.of, declared.fixed.as_deref()),
+                None if wildcard.is_some_and(|wildcard| wildcard.allows(space)) => Ok(()),
                 None => Err(Error::invalid("the schema has no such attribute")),
             };
-            checked.map_err(|it| it.within(given.name()))?;
+            checked.map_err(|error| error.within(given.local))?;
         }
-        self.budget.spend(complex.attributes.len())?;
-        for (name, _) in complex.attributes.iter().filter(|(_, it)| it.is_required) {
-            if !node
-                .attributes()
-                .any(|it| name.is(it.namespace().unwrap_or_default(), it.name()))
-            {
+        self.budget.spend(complex.attributes.len() / 4)?;
+        for (name, _) in complex
+            .attributes
+            .iter()
+            .filter(|(_, declared)| declared.is_required)
+        {
+            self.budget.spend(1 + tag.attributes.len() / 8)?;
+            let mut named = tag
+                .attributes
+                .iter()
+                .filter(|given| given.local == name.local);
+            if !named.any(|given| self.reader.attribute_namespace(given) == Ok(&*name.space)) {
                 return Err(Error::invalid("the attribute is missing").within(&name.local));
             }
         }
@@ -124,44 +161,81 @@ impl Checker<'_> {
         self.budget.spend_bytes(fixed.map_or(0, str::len))?;
         match of.refuses(text, self.budget)? {
             Some(reason) => Err(Error::Invalid(reason)),
-            None if fixed.is_some_and(|it| it != of.identity(text)) => {
+            None if fixed.is_some_and(|fixed| fixed != of.identity(text)) => {
                 Err(Error::invalid("it is not the fixed value"))
             }
             None => Ok(()),
         }
     }
 
-    fn children(&mut self, node: Node<'_, '_>, complex: &Complex) -> Result<()> {
-        let (schema, mut positions) = (self.schema, vec![start(complex.children)]);
-        for child in node.children().filter(Node::is_element) {
-            let name = child.tag_name();
-            let space = name.namespace().unwrap_or_default();
-            let is_wanted = |term: &Term| takes(schema, term, space, name.name());
-            let moves = next(schema, &positions, &is_wanted, self.budget)?.moves;
-            let checked = match moves.first().map(|(id, _)| &schema.particles[*id].term) {
-                Some(Term::Element(id)) => self.element(child, &schema.elements[*id]),
-                Some(Term::Any(wildcard)) => self.global(child, wildcard.processing),
-                _ => Err(Error::invalid("this element is not expected here")),
-            };
-            checked.map_err(|it| it.within(name.name()))?;
-            positions = moves.into_iter().map(|(_, after)| after).collect();
-        }
-        if next(schema, &positions, &|_| false, self.budget)?.may_end {
-            return Ok(());
-        }
-        let moves = next(schema, &positions, &|_| true, self.budget)?.moves;
-        Err(
-            match moves.last().map(|(id, _)| &schema.particles[*id].term) {
-                Some(Term::Element(id)) => {
-                    Error::invalid("it is missing").within(&schema.elements[*id].name.local)
+    /// Checks the children of an element, up to its end. Returns its text if it has simple content.
+    fn content(&mut self, complex: &Complex, is_simple: bool) -> Result<Cow<'a, str>> {
+        let (mut text, mut positions, mut held_bytes) =
+            (Cow::from(""), vec![start(complex.children)], 0);
+        loop {
+            match self.reader.next(self.budget)? {
+                XmlEvent::Text(part) if is_simple && text.is_empty() => text = part,
+                XmlEvent::Text(part) if is_simple => text.to_mut().push_str(&part),
+                XmlEvent::Text(part) if complex.is_mixed || part.trim_ascii().is_empty() => {}
+                XmlEvent::Text(_) => return Err(Error::invalid("it may have no text")),
+                XmlEvent::Start(child) => {
+                    let checked = self.child(&child, &mut positions, &mut held_bytes);
+                    checked.map_err(|error| error.within(child.local))?;
                 }
-                _ => Error::invalid("an element is missing"),
-            },
-        )
+                XmlEvent::End => break,
+            }
+        }
+        self.end_of_content(&positions)?;
+        self.memory.release(held_bytes);
+        Ok(text)
     }
 
-    fn name(&mut self, space: Option<&str>, local: &str) -> Result<Name> {
-        self.budget.spend_bytes(space.map_or(0, str::len))?;
-        Ok(Name::new(space, local))
+    /// Checks a child and moves the positions past it. `held_bytes` is the memory that was taken for the positions.
+    fn child(
+        &mut self,
+        child: &StartTag<'_>,
+        positions: &mut Vec<Position>,
+        held_bytes: &mut usize,
+    ) -> Result<()> {
+        let schema = self.schema;
+        let name = (self.reader.namespace(child.prefix)?, child.local);
+        let next = next_named(schema, positions, Some(name), &mut self.memory, self.budget)?;
+        let term = next
+            .moves
+            .first()
+            .map(|(id, _)| &schema.particles[*id].term);
+        *positions = next.moves.into_iter().map(|(_, after)| after).collect();
+        self.memory
+            .release(std::mem::replace(held_bytes, next.size_bytes));
+        match term {
+            Some(Term::Element(id)) => self.element(child, &schema.elements[*id]),
+            Some(Term::Any(wildcard)) => self.global(child, wildcard.processing),
+            _ => Err(Error::invalid("this element is not expected here")),
+        }
     }
+
+    fn end_of_content(&mut self, positions: &[Position]) -> Result<()> {
+        let schema = self.schema;
+        if next_named(schema, positions, None, &mut self.memory, self.budget)?.may_end {
+            return Ok(());
+        }
+        // Optional elements may come before the required one, so the last candidate is named.
+        let last = Cell::new(None);
+        let note = |term: &Term| {
+            if let Term::Element(id) = term {
+                last.set(Some(*id));
+            }
+            false
+        };
+        next(schema, positions, &note, self.budget)?;
+        Err(match last.get() {
+            Some(id) => Error::invalid("it is missing").within(&schema.elements[id].name.local),
+            None => Error::invalid("an element is missing"),
+        })
+    }
+}
+
+fn paid_name(space: &str, local: &str, budget: &mut Budget) -> Result<Name> {
+    budget.spend_bytes(space.len())?;
+    Ok(Name::new(Some(space), local))
 }

@@ -2,7 +2,11 @@
 //!
 //! A position is a stack of what is still to come, so `maxOccurs="100000"` takes no more memory than `2`.
 
+use std::ops::Range;
+
+use super::group_index::name_hash;
 use super::model::{ParticleId, Schema, Term};
+use crate::memory::MemoryAllowance;
 use crate::{Budget, Result};
 
 /// The innermost is last.
@@ -24,6 +28,8 @@ pub(super) struct Next {
     /// The particle of an element or a wildcard, and the position after it.
     pub(super) moves: Vec<(ParticleId, Position)>,
     pub(super) may_end: bool,
+    /// The memory that was taken for the moves.
+    pub(super) size_bytes: usize,
 }
 
 pub(super) fn start(content: Option<ParticleId>) -> Position {
@@ -37,28 +43,57 @@ pub(super) fn next(
     is_wanted: &dyn Fn(&Term) -> bool,
     budget: &mut Budget,
 ) -> Result<Next> {
-    let mut walk = Walk {
+    let walk = Walk {
         schema,
         is_wanted,
+        name_hash: None,
+        memory: &mut MemoryAllowance::unlimited(),
         budget,
         next: Next::default(),
     };
-    for position in positions {
-        walk.next.may_end |= walk.leave(position.clone())?;
-    }
-    walk.next.moves.sort_unstable();
-    walk.next.moves.dedup();
-    Ok(walk.next)
+    walk.run(positions)
+}
+
+/// Like [`next`] for an element with this namespace and local name, but visits only the parts of a group that can begin
+/// with the name. Without a name, it only finds out whether the content may end.
+pub(super) fn next_named(
+    schema: &Schema,
+    positions: &[Position],
+    name: Option<(&str, &str)>,
+    memory: &mut MemoryAllowance,
+    budget: &mut Budget,
+) -> Result<Next> {
+    let walk = Walk {
+        schema,
+        is_wanted: &|term| name.is_some_and(|(space, local)| takes(schema, term, space, local)),
+        name_hash: Some(name.map_or(0, |(_, local)| name_hash(local))),
+        memory,
+        budget,
+        next: Next::default(),
+    };
+    walk.run(positions)
 }
 
 struct Walk<'a> {
     schema: &'a Schema,
     is_wanted: &'a dyn Fn(&Term) -> bool,
+    /// Of the only local name that is wanted. `None` if any may be.
+    name_hash: Option<u64>,
+    memory: &'a mut MemoryAllowance,
     budget: &'a mut Budget,
     next: Next,
 }
 
-impl Walk<'_> {
+impl<'a> Walk<'a> {
+    fn run(mut self, positions: &[Position]) -> Result<Next> {
+        for position in positions {
+            self.next.may_end |= self.leave(position.clone())?;
+        }
+        self.next.moves.sort_unstable();
+        self.next.moves.dedup();
+        Ok(self.next)
+    }
+
     /// Notes the moves from a position, and returns whether all that is to come is optional.
     fn leave(&mut self, mut position: Position) -> Result<bool> {
         while let Some(todo) = position.pop() {
@@ -91,11 +126,20 @@ impl Walk<'_> {
         }
         match &particle.term {
             term @ (Term::Element(_) | Term::Any(_)) if (self.is_wanted)(term) => {
-                self.budget.spend(after.iter().map(Todo::cost).sum())?;
+                let position_bytes: usize = after.iter().map(Todo::size_bytes).sum();
+                self.budget.spend(position_bytes / size_of::<Todo>())?;
+                // The vector of moves may be half empty.
+                let size_bytes = position_bytes + 2 * size_of::<(ParticleId, Position)>();
+                self.memory.take(size_bytes)?;
+                self.next.size_bytes += size_bytes;
                 self.next.moves.push((id, after.clone()));
             }
             Term::Element(_) | Term::Any(_) => {}
-            Term::Choice(parts) => parts.iter().try_for_each(|it| self.occur(*it, 0, after))?,
+            Term::Choice(parts) => {
+                for index in self.candidates(id, 0..parts.len()) {
+                    self.occur(parts[index], 0, after)?;
+                }
+            }
             Term::Sequence(_) => drop(self.sequence(id, 0, after)?),
             Term::All(parts) => drop(self.all(id, &vec![false; parts.len()], after)?),
         }
@@ -104,41 +148,57 @@ impl Walk<'_> {
     }
 
     fn sequence(&mut self, id: ParticleId, first: usize, after: &mut Position) -> Result<bool> {
-        for (index, part) in parts_of(self.schema, id).iter().enumerate().skip(first) {
+        let parts = parts_of(self.schema, id);
+        let required = self.schema.groups[id].required_from(first).first();
+        for index in self.candidates(id, first..required.map_or(parts.len(), |index| index + 1)) {
             after.push(Todo::Sequence(id, index + 1));
-            self.occur(*part, 0, after)?;
+            self.occur(parts[index], 0, after)?;
             after.pop();
-            if !self.schema.particles[*part].is_optional() {
-                return Ok(false);
-            }
         }
-        Ok(true)
+        Ok(required.is_none())
     }
 
     fn all(&mut self, id: ParticleId, used: &[bool], after: &mut Position) -> Result<bool> {
-        let mut may_pass = true;
-        for (index, part) in parts_of(self.schema, id)
-            .iter()
-            .enumerate()
-            .filter(|(index, _)| !used[*index])
+        let parts = parts_of(self.schema, id);
+        self.budget.spend(used.len() / 64)?;
+        for index in self
+            .candidates(id, 0..parts.len())
+            .filter(|index| !used[*index])
         {
             let mut used = used.to_vec();
             used[index] = true;
             self.budget.spend(used.len() / 64)?;
             after.push(Todo::All(id, used));
-            self.occur(*part, 0, after)?;
+            self.occur(parts[index], 0, after)?;
             after.pop();
-            may_pass &= self.schema.particles[*part].is_optional();
         }
-        Ok(may_pass)
+        let required = self.schema.groups[id].required_from(0);
+        Ok(required.iter().all(|index| used[*index]))
+    }
+
+    /// The indexes in this range of the parts of a group that may begin with a wanted element.
+    fn candidates(
+        &self,
+        id: ParticleId,
+        range: Range<usize>,
+    ) -> impl Iterator<Item = usize> + use<'a> {
+        let group = &self.schema.groups[id];
+        let indexed = self
+            .name_hash
+            .map(|hash| group.candidates(hash, range.clone()));
+        let every = self.name_hash.is_none().then_some(range);
+        indexed
+            .into_iter()
+            .flatten()
+            .chain(every.into_iter().flatten())
     }
 }
 
 impl Todo {
-    fn cost(&self) -> usize {
+    fn size_bytes(&self) -> usize {
         match self {
-            Self::All(_, used) => 1 + used.len() / 16,
-            Self::Repeat(..) | Self::Sequence(..) => 1,
+            Self::All(_, used) => size_of::<Self>() + used.len(),
+            Self::Repeat(..) | Self::Sequence(..) => size_of::<Self>(),
         }
     }
 }

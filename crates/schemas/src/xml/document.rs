@@ -1,4 +1,4 @@
-//! XML as text: read within limits, and written again in one way.
+//! The text of an XML schema: read as a tree within limits, and written again in one way.
 
 use std::fmt::Write as _;
 
@@ -6,9 +6,9 @@ use roxmltree::{Document, Node};
 
 use crate::{Error, Result};
 
-const DEPTH_MAX: usize = 64;
-/// Of an element and those around it together. roxmltree compares each with all others, and copies namespaces.
-const ATTRIBUTES_MAX: usize = 256;
+pub(super) const DEPTH_MAX: usize = 64;
+/// Of an element and those around it together. Parsers compare each with all others, and search the namespaces.
+pub(super) const ATTRIBUTES_MAX: usize = 256;
 
 pub(super) fn read(text: &str) -> Result<Document<'_>> {
     check_size(text)?;

@@ -8,9 +8,11 @@ mod check;
 mod compare;
 mod content;
 mod document;
+mod group_index;
 mod model;
 mod parse;
 mod parse_simple;
+mod reader;
 mod simple;
 
 pub(crate) use check::check;

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use roxmltree::Node;
 
+use super::group_index::GroupIndex;
 use super::simple::Simple;
+use crate::pattern::PatternReport;
 
 pub(super) const XS: &str = "http://www.w3.org/2001/XMLSchema";
 
@@ -22,6 +24,8 @@ pub(crate) struct Schema {
     pub(super) types: Vec<Type>,
     pub(super) elements: Vec<Element>,
     pub(super) particles: Vec<Particle>,
+    /// One for each particle.
+    pub(super) groups: Vec<GroupIndex>,
     /// The elements that a document may begin with.
     pub(super) roots: BTreeMap<Name, ElementId>,
     /// The types that `xsi:type` may name.
@@ -30,6 +34,7 @@ pub(crate) struct Schema {
     pub(super) text: String,
     pub(super) normalised: String,
     pub(crate) size_bytes: usize,
+    pub(crate) patterns: PatternReport,
 }
 
 /// A name in a namespace, which is empty if there is none.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use roxmltree::Node;
 
 use super::document;
+use super::group_index::GroupIndex;
 use super::model::{
     ANY_TYPE, Attribute, Complex, Element, ElementId, Name, Particle, ParticleId, Processing,
     Schema, Term, Type, TypeId, Wildcard, XS,
@@ -58,12 +59,18 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
         parser.collect(other.root_element(), around)?;
     }
     parser.build_all()?;
+    let groups = GroupIndex::of_all_particles(&parser.schema);
+    let index_bytes: usize = groups.iter().map(GroupIndex::size_bytes).sum();
     let mut roots = children(own.root_element()).filter(|it| kind(*it) == "element");
     Ok(Schema {
         first_root: roots.find_map(|it| it.attribute("name")).map(str::to_owned),
         text: text.replace("\r\n", "\n"),
         normalised: document::normalise(&own),
-        size_bytes: parser.patterns.size_bytes + 100 * (STEPS - parser.budget.left()),
+        size_bytes: parser.patterns.report.size_bytes
+            + index_bytes
+            + 100 * (STEPS - parser.budget.left()),
+        groups,
+        patterns: parser.patterns.report,
         ..parser.schema
     })
 }

@@ -2,6 +2,7 @@
 //!
 //! Dates and times are ordered by their text, so limits ignore time zones.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
@@ -300,7 +301,7 @@ impl Simple {
 
     /// A text that is the same for the ways to write one value.
     pub(super) fn identity(&self, text: &str) -> String {
-        let text = self.spaced(text);
+        let text = self.spaced(text).into_owned();
         let Variety::Atomic(lexical) = self.variety else {
             return text;
         };
@@ -313,13 +314,20 @@ impl Simple {
         }
     }
 
-    fn spaced(&self, text: &str) -> String {
+    fn spaced<'t>(&self, text: &'t str) -> Cow<'t, str> {
+        let has_breaks = || text.contains(['\t', '\n', '\r']);
         match (self.white_space, &self.variety) {
             // Each member has its own rule.
-            (WhiteSpace::Preserve, _) | (_, Variety::Union(_)) => text.to_owned(),
-            (WhiteSpace::Replace, _) => text.replace(['\t', '\n', '\r'], " "),
+            (WhiteSpace::Preserve, _) | (_, Variety::Union(_)) => text.into(),
+            (WhiteSpace::Replace, _) => text.replace(['\t', '\n', '\r'], " ").into(),
+            (WhiteSpace::Collapse, _) if !has_breaks() && !text.contains("  ") => {
+                text.trim_ascii().into()
+            }
             (WhiteSpace::Collapse, _) => {
-                text.split_ascii_whitespace().collect::<Vec<_>>().join(" ")
+                let mut collapsed = String::with_capacity(text.len() + 1);
+                collapsed.extend(text.split_ascii_whitespace().flat_map(|word| [word, " "]));
+                collapsed.pop();
+                collapsed.into()
             }
         }
     }

@@ -119,7 +119,7 @@ fn entities_circles_and_deep_documents_are_refused() {
     );
     assert_eq!(
         check(&any, root(&"<a b='/>'><!-- </a> -->".repeat(10_000))),
-        Err(Error::too_deep())
+        Err(Error::too_deep().within("r"))
     );
     for circle in [
         "<simpleType name='a'><restriction base='t:a'/></simpleType>",

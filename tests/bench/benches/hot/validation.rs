@@ -50,8 +50,9 @@ fn check(bencher: Bencher<'_, '_>, format: Format) {
     let schema = Schema::parse(format, text, &[]).expect("a schema");
     let budget = || Budget::for_records(1 << 20);
     let mut record = Vec::new();
+    let order = serde_json::value::to_raw_value(&order(format)).expect("JSON");
     schema
-        .encode(&order(format), &mut record, &mut budget())
+        .encode(&order, &mut record, &mut budget())
         .expect("it matches");
     bencher.counter(BytesCount::of_slice(&record)).bench(|| {
         let payload = black_box(&record[..]).into();
