@@ -388,7 +388,7 @@ fn close(state: &BrokerState, background: Option<&Background>) {
     threads.extend(state.lister.stop());
     threads.extend(state.compressors.stop());
     threads.extend(state.schema_host.thread.stop());
-    threads.extend(state.validator.threads.stop());
+    threads.extend(state.validator.stop());
     threads.extend(state.subscriptions.reader.stop());
     join(threads, &state.log_dirs);
     let high_watermark = |partition: &_| housekeeping::high_watermark(state, partition);

@@ -75,7 +75,7 @@ fn admit(
     append(ctx, request, None, verdicts, recompressed)
 }
 
-/// Without tickets no batch may be part of a transaction. Without verdicts no topic of this broker validates schemas.
+/// Without tickets no batch may be part of a transaction. Without verdicts no batch has been validated.
 fn append(
     ctx: &Ctx<'_>,
     request: ProduceRequest,
@@ -187,8 +187,10 @@ impl Produce<'_> {
         }
         // One piece, as it came: no copy.
         let records = data.records.unwrap_or_default().to_bytes();
-        if let Some(verdicts) = &mut self.verdicts {
-            verdicts
+        // Validation may have been turned on while the request waited.
+        if self.ctx.state.validator.is_needed() {
+            self.verdicts
+                .get_or_insert_default()
                 .take(place, &partition)
                 .map_err(|why| failure::of_unvalidated(&partition, why))?;
         }

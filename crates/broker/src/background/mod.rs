@@ -7,6 +7,7 @@
 //!  lister         1, started when needed                 `Metadata` responses with thousands of partitions
 //!  registry       1, started when needed                 calls of the schema registry, on the leader of `_schemas`
 //!  validator      up to 2, when needed                   large batches of topics with schema validation
+//!  validator-slow 1, started when needed                 batches that take long to validate
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction

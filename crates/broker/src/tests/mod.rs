@@ -28,6 +28,7 @@ mod read_committed;
 mod replicas;
 mod settings;
 mod transactions;
+mod validation;
 mod who_leads;
 
 use std::collections::BTreeMap;

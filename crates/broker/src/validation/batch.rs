@@ -7,10 +7,12 @@ use bytes::Bytes;
 use config::topic::SubjectStrategy;
 use protocol::records::{Batch, BatchError, Record, RecordIter};
 use schemas::wire::{self, KEY_HEADER, Payload, SchemaId, VALUE_HEADER};
-use schemas::{Budget, Error};
+use schemas::{Budget, Error, Schema};
 
 use super::validator::Known;
 use crate::partition::TopicSettings;
+
+const SCHEMA_HEADERS: &[&[u8]] = &[KEY_HEADER.as_bytes(), VALUE_HEADER.as_bytes()];
 
 /// A producer's batch for a topic with validation.
 #[derive(Clone, Debug)]
@@ -29,6 +31,8 @@ pub(crate) enum Unvalidated {
     Corrupt,
     /// The registry does not answer.
     Unanswered,
+    /// The time for the request was up before all records were checked.
+    TimedOut,
     /// It has not been checked.
     NotLeader,
 }
@@ -36,12 +40,14 @@ pub(crate) enum Unvalidated {
 /// Why a record has not passed.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// It does not match.
+    /// It does not match, or exceeds a limit for one record. Neither depends on the rest of the batch.
     Invalid,
     /// By what this broker knows its schema is not one of the subject.
     Unregistered,
-    /// The budget, or the room for decompression, was not enough.
-    TooCostly,
+    /// The batch is malformed, or the room for decompression was not enough.
+    Unreadable,
+    /// The budget of the batch ran out, or the check was cancelled. That says nothing about the record.
+    Unfinished,
 }
 
 /// The first record that has not passed.
@@ -83,20 +89,31 @@ impl Sent {
             .collect()
     }
 
-    /// Checks all records, decompressed into `bytes_max` at most.
+    /// Checks all records, decompressed into `bytes_max` at most. `is_cancelled` is called before each record.
     pub(super) fn check(
         &self,
         known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
         bytes_max: usize,
         budget: &mut Budget,
+        is_cancelled: &dyn Fn() -> bool,
     ) -> Result<(), Stop> {
         let unread = |error: BatchError| Stop {
-            cause: Cause::TooCostly,
+            cause: Cause::Unreadable,
             index: 0,
             reason: format!("The records cannot be read: {error}."),
         };
-        let mut sides = self.sides();
-        for (index, record) in (0..).zip(self.read(bytes_max).map_err(unread)?) {
+        let unfinished = |index| Stop {
+            cause: Cause::Unfinished,
+            index,
+            reason: String::new(),
+        };
+        let (mut sides, records) = (self.sides(), self.read(bytes_max).map_err(unread)?);
+        let spent = budget.spend_bytes(records.remaining_bytes());
+        spent.map_err(|_spent| unfinished(0))?;
+        for (index, record) in (0..).zip(records) {
+            if is_cancelled() || budget.spend(2).is_err() {
+                return Err(unfinished(index));
+            }
             let record = record.map_err(unread)?;
             for side in sides.iter_mut().flatten() {
                 side.check(&self.topic, &record, known, budget)
@@ -112,14 +129,15 @@ impl Sent {
 
     /// The verdict after a check whose result counts.
     pub(super) fn refuse(&self, stop: Stop) -> Unvalidated {
-        match Batch::parse(&self.records).and_then(|it| it.check_crc()) {
+        match Batch::parse(&self.records).and_then(|batch| batch.check_crc()) {
             Ok(()) => Unvalidated::Record(stop.index, stop.reason),
             Err(_) => Unvalidated::Corrupt,
         }
     }
 
     fn read(&self, bytes_max: usize) -> Result<RecordIter, BatchError> {
-        Batch::parse(&self.records)?.records(bytes_max)
+        let records = Batch::parse(&self.records)?.records(bytes_max)?;
+        Ok(records.keeping_headers(SCHEMA_HEADERS))
     }
 
     fn sides(&self) -> [Option<Side>; 2] {
@@ -159,8 +177,6 @@ impl Side {
         known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
         budget: &mut Budget,
     ) -> Result<(), (Cause, String)> {
-        let spent = budget.spend(2 + record.headers.len());
-        spent.map_err(|error| (Cause::TooCostly, format!("is not checked: {error}")))?;
         let Some(named) = self.of(record) else {
             return Ok(());
         };
@@ -178,16 +194,9 @@ impl Side {
                 .map_err(|reason| (Cause::Unregistered, reason))?,
         };
         let schema = known.schema.as_ref().filter(|_| !known.bundle.is_encoded);
-        let checked = schema.map_or(Ok(()), |it| it.check(payload, budget));
+        let checked = schema.map_or(Ok(()), |schema| check_payload(schema, payload, budget));
         self.last = Some((id, known));
-        checked.map_err(|error| {
-            let cause = if error == Error::TooCostly {
-                Cause::TooCostly
-            } else {
-                Cause::Invalid
-            };
-            (cause, format!("does not match schema {id}: {error}"))
-        })
+        checked.map_err(|(cause, error)| (cause, format!("does not match schema {id}: {error}")))
     }
 
     fn registered(
@@ -224,5 +233,25 @@ impl Side {
                 "names schema {id}, which is no version of the subject {subject:.300}"
             )),
         }
+    }
+}
+
+/// Checks one key or value within its own limit on work, and charges the work to the budget of its batch.
+fn check_payload(
+    schema: &Schema,
+    payload: Payload<'_>,
+    batch_budget: &mut Budget,
+) -> Result<(), (Cause, Error)> {
+    let own_steps = Budget::for_record(payload.size_bytes()).left();
+    let granted_steps = own_steps.min(batch_budget.left());
+    let mut budget = Budget::new(granted_steps);
+    let checked = schema.check(payload, &mut budget);
+    let charged = batch_budget.spend(granted_steps - budget.left());
+    match checked {
+        Err(Error::TooCostly) if granted_steps < own_steps => {
+            Err((Cause::Unfinished, Error::TooCostly))
+        }
+        Err(error) => Err((Cause::Invalid, error)),
+        Ok(()) => charged.map_err(|error| (Cause::Unfinished, error)),
     }
 }

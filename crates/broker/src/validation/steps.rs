@@ -1,4 +1,4 @@
-//! The three ways to a verdict, the cheapest first.
+//! The ways to a verdict, the cheapest first.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -7,10 +7,11 @@ use std::time::Duration;
 use registry::{Bundle, Call, Reply};
 use schemas::Budget;
 use schemas::wire::SchemaId;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::batch::{Cause, Sent, Stop, Unvalidated};
 use super::validator::{KNOWN_BYTES_MAX, Known};
+use crate::background::workers::Workers;
 use crate::partition::DECOMPRESSED_BYTES_MAX;
 use crate::schema_registry;
 use crate::state::BrokerState;
@@ -18,6 +19,10 @@ use crate::state::BrokerState;
 /// For all batches of a request on a thread that serves clients: about a millisecond.
 pub(crate) const INLINE_STEPS: usize = 30_000;
 const INLINE_BYTES_MAX: usize = 256 << 10;
+/// For one batch on the threads that all large batches share: about a quarter of a second.
+pub(super) const SHARED_STEPS: usize = 8_000_000;
+/// For all batches of a request. By then its producer has given up on it, at the default `request.timeout.ms`.
+pub(crate) const CHECK_WITHIN: Duration = Duration::from_secs(30);
 /// So long after a version was deleted, records may still name it.
 const FRESH_FOR: Duration = Duration::from_secs(10);
 /// For a schema that is not known; below the 30 s that producers wait.
@@ -28,37 +33,35 @@ const REFRESH_WITHIN: Duration = Duration::from_millis(500);
 const IDS_MAX: usize = 1000;
 
 type Verdict = Result<(), Unvalidated>;
+type SchemaLookup = Arc<dyn Fn(&BrokerState, &Sent, SchemaId) -> Option<Arc<Known>> + Send + Sync>;
 
 /// The verdict, if it takes little work and no question.
 pub(crate) fn at_once(state: &BrokerState, sent: &Sent, budget: &mut Budget) -> Option<Verdict> {
     // Decompression is paid for in advance, at a usual ratio.
     budget.spend(sent.records.len() / 8).ok()?;
     let bytes_max = (sent.records.len() * 16).min(INLINE_BYTES_MAX);
-    match sent.check(&|id| fresh(state, sent, id), bytes_max, budget) {
+    match sent.check(&|id| fresh(state, sent, id), bytes_max, budget, &|| false) {
         Ok(()) => Some(Ok(())),
         Err(stop) => (stop.cause == Cause::Invalid).then(|| Err(sent.refuse(stop))),
     }
 }
 
 /// The verdict, whatever it takes. `is_answering` turns false when the registry is silent, so that the further batches of
-/// a request do not wait for it again.
+/// a request do not wait for it again. `deadline` is on the monotonic clock.
 pub(crate) async fn in_full(
     state: &Arc<BrokerState>,
     sent: Sent,
     is_answering: &mut bool,
+    deadline: Duration,
 ) -> Verdict {
-    let first = on_thread(state, &sent, |state, sent| {
-        let checked = check(sent, &|id| fresh(state, sent, id));
-        let is_open = checked
-            .as_ref()
-            .is_err_and(|it| it.cause == Cause::Unregistered);
-        let ids = is_open.then(|| sent.ids(DECOMPRESSED_BYTES_MAX, IDS_MAX + 1));
-        (checked.map_err(|stop| sent.refuse(stop)), ids)
-    });
-    let ids = match first.await? {
-        (verdict, None) => return verdict,
-        (_, Some(ids)) => ids,
+    let Err(stop) = check(state, &sent, Arc::new(fresh), deadline).await? else {
+        return Ok(());
     };
+    let ids = on_thread(state, &sent, |_, sent| match stop.cause {
+        Cause::Unregistered => Ok(sent.ids(DECOMPRESSED_BYTES_MAX, IDS_MAX + 1)),
+        _ => Err(sent.refuse(stop)),
+    });
+    let ids = ids.await??;
     let (mut known, mut size_bytes) = (HashMap::new(), 0);
     for id in ids {
         let Some(found) = fetch(state, &sent, id, is_answering).await? else {
@@ -73,22 +76,46 @@ pub(crate) async fn in_full(
         }
         known.insert(id, found);
     }
-    let is_sure = *is_answering;
-    let second = on_thread(state, &sent, move |_, sent| {
-        match check(sent, &|id| known.get(&id).cloned()) {
-            Err(stop) if stop.cause == Cause::Unregistered && !is_sure => {
-                Err(Unvalidated::Unanswered)
-            }
-            checked => checked.map_err(|stop| sent.refuse(stop)),
+    let fetched = move |_: &BrokerState, _: &Sent, id: SchemaId| known.get(&id).cloned();
+    match check(state, &sent, Arc::new(fetched), deadline).await? {
+        Ok(()) => Ok(()),
+        Err(stop) if stop.cause == Cause::Unregistered && !*is_answering => {
+            Err(Unvalidated::Unanswered)
         }
-    });
-    second.await?
+        Err(stop) => Err(on_thread(state, &sent, |_, sent| sent.refuse(stop)).await?),
+    }
 }
 
-fn check(sent: &Sent, known: &dyn Fn(SchemaId) -> Option<Arc<Known>>) -> Result<(), Stop> {
-    // Compressed records may be many times their size.
-    let mut budget = Budget::for_records(sent.records.len().max(1 << 20));
-    sent.check(known, DECOMPRESSED_BYTES_MAX, &mut budget)
+/// Checks a batch on the shared threads. If their budget runs out, it starts over on the thread for costly batches, where
+/// only the deadline ends it. Waiting batches are not kept decompressed, which bounds the memory.
+async fn check(
+    state: &Arc<BrokerState>,
+    sent: &Sent,
+    lookup: SchemaLookup,
+    deadline: Duration,
+) -> Result<Result<(), Stop>, Unvalidated> {
+    let validator = &state.validator;
+    let attempts = [
+        (&validator.threads, SHARED_STEPS),
+        (&validator.costly_thread, usize::MAX),
+    ];
+    for (workers, steps) in attempts {
+        let lookup = Arc::clone(&lookup);
+        let attempt = on_workers(workers, state, sent, move |state, sent, is_wanted| {
+            let is_over = || !is_wanted() || state.clock.monotonic() >= deadline;
+            // A budget ends the attempt soon enough, and reading the clock takes as long as checking a small record.
+            let is_cancelled = || steps == usize::MAX && is_over();
+            let (known, mut budget) = (|id| lookup(state, sent, id), Budget::new(steps));
+            (!is_over())
+                .then(|| sent.check(&known, DECOMPRESSED_BYTES_MAX, &mut budget, &is_cancelled))
+        });
+        match attempt.await? {
+            None => break,
+            Some(Err(stop)) if stop.cause == Cause::Unfinished => {}
+            Some(checked) => return Ok(checked),
+        }
+    }
+    Err(Unvalidated::TimedOut)
 }
 
 fn fresh(state: &BrokerState, sent: &Sent, id: SchemaId) -> Option<Arc<Known>> {
@@ -138,6 +165,9 @@ async fn fetch(
 }
 
 fn learn(id: SchemaId, bundle: Arc<Bundle>, former: Option<&Known>, asked_at: Duration) -> Known {
+    if bundle.is_encoded && former.is_none() {
+        info!(%id, "a schema has encoding rules; its records are checked by their id alone");
+    }
     let schema = match former.filter(|it| it.bundle.has_schema_of(&bundle)) {
         Some(former) => former.schema.clone(),
         None => (bundle.parse().map(Arc::new))
@@ -156,11 +186,19 @@ async fn on_thread<T: Send + 'static>(
     sent: &Sent,
     job: impl FnOnce(&BrokerState, &Sent) -> T + Send + 'static,
 ) -> Result<T, Unvalidated> {
+    let threads = &state.validator.threads;
+    on_workers(threads, state, sent, |state, sent, _| job(state, sent)).await
+}
+
+/// The job's last argument tells whether its result is still awaited.
+async fn on_workers<T: Send + 'static>(
+    workers: &Workers,
+    state: &Arc<BrokerState>,
+    sent: &Sent,
+    job: impl FnOnce(&BrokerState, &Sent, &dyn Fn() -> bool) -> T + Send + 'static,
+) -> Result<T, Unvalidated> {
     let (own, sent) = (Arc::clone(state), sent.clone());
-    let done = state
-        .validator
-        .threads
-        .run_if_wanted(move |_| job(&own, &sent));
+    let done = workers.run_if_wanted(move |is_wanted| job(&own, &sent, is_wanted));
     let done = done.map_err(|_busy| Unvalidated::Unanswered)?.await;
     done.map_err(|_panic| Unvalidated::Record(0, "The broker has failed to check it.".to_owned()))
 }

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::RwLock;
@@ -40,7 +41,9 @@ impl Known {
 pub(crate) struct Validator {
     is_needed: AtomicBool,
     known: RwLock<Remembered>,
-    pub(crate) threads: Workers,
+    pub(super) threads: Workers,
+    /// For batches that have used up their budget on [`Validator::threads`].
+    pub(super) costly_thread: Workers,
 }
 
 #[derive(Debug, Default)]
@@ -55,6 +58,7 @@ impl Default for Validator {
             is_needed: AtomicBool::new(false),
             known: RwLock::default(),
             threads: Workers::new("validator", THREADS_MAX, JOBS_MAX),
+            costly_thread: Workers::new("validator-slow", 1, JOBS_MAX),
         }
     }
 }
@@ -70,8 +74,26 @@ impl Validator {
         self.is_needed.store(true, Ordering::Release);
     }
 
+    /// Has its threads end, and returns them to be waited for.
+    pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
+        let mut threads = self.threads.stop();
+        threads.extend(self.costly_thread.stop());
+        threads
+    }
+
     pub(super) fn get(&self, context: &str, id: SchemaId) -> Option<Arc<Known>> {
         self.known.read().by_context.get(context)?.get(&id).cloned()
+    }
+
+    /// Stands in for a response of the registry.
+    #[cfg(test)]
+    pub(crate) fn remember(&self, id: i32, bundle: Bundle, asked_at: Duration) {
+        let known = Known {
+            schema: bundle.parse().ok().map(Arc::new),
+            bundle: Arc::new(bundle),
+            asked_at,
+        };
+        self.set("", SchemaId::Number(id), Some(Arc::new(known)));
     }
 
     /// `None` forgets the id.

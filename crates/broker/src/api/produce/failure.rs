@@ -102,6 +102,12 @@ pub(super) fn of_unvalidated(partition: &Partition, why: Unvalidated) -> Failure
                 ..ErrorCode::NotEnoughReplicas.into()
             };
         }
+        Unvalidated::TimedOut => {
+            return Failure {
+                message: Some("Schema validation did not finish in time.".to_owned()),
+                ..ErrorCode::RequestTimedOut.into()
+            };
+        }
         Unvalidated::Record(index, message) => (index, message),
     };
     debug!(partition = %partition.topic_partition(), index, reason = ?message, "records refused");

@@ -10,26 +10,35 @@ use security::acl::{Operation, ResourceKind};
 
 use super::naming::topic_ref;
 use crate::api::{Ctx, lookup};
-use crate::partition::Partition;
-use crate::validation::{self, INLINE_STEPS, Sent, Unvalidated};
+use crate::partition::{Partition, TopicSettings};
+use crate::validation::{self, CHECK_WITHIN, INLINE_STEPS, Sent, Unvalidated};
 
 /// A topic's place in the request, and a partition's within that.
 type Place = (usize, usize);
 
 /// What has come of the batches that were checked.
 #[derive(Debug, Default)]
-pub(super) struct Verdicts(BTreeMap<Place, Result<(), Unvalidated>>);
+pub(super) struct Verdicts(BTreeMap<Place, (Arc<TopicSettings>, Result<(), Unvalidated>)>);
 
 impl Verdicts {
     /// Whether the batch at that place may be appended.
     pub(super) fn take(&mut self, place: Place, partition: &Partition) -> Result<(), Unvalidated> {
-        // This broker did not lead the partition when the request came, or did not know of its validation. The producer retries.
-        let unchecked = || match partition.settings().validates_schemas() {
-            true => Err(Unvalidated::NotLeader),
-            false => Ok(()),
-        };
-        self.0.remove(&place).unwrap_or_else(unchecked)
+        let settings = partition.settings();
+        match self.0.remove(&place) {
+            Some((checked_by, verdict)) if validate_alike(&checked_by, &settings) => verdict,
+            // This broker did not lead the partition when the request came, or the topic's validation has changed since.
+            // The producer retries.
+            _ if settings.validates_schemas() => Err(Unvalidated::NotLeader),
+            _ => Ok(()),
+        }
     }
+}
+
+fn validate_alike(one: &TopicSettings, other: &TopicSettings) -> bool {
+    let (one, other) = (&one.config, &other.config);
+    one.key_validation == other.key_validation
+        && one.value_validation == other.value_validation
+        && one.validation_context == other.validation_context
 }
 
 /// Calls `go_on` with the verdicts: at once for small batches of known schemas, else when other threads have them.
@@ -42,7 +51,7 @@ pub(super) fn get(
     let mut budget = Budget::new(INLINE_STEPS);
     for (place, sent) in validated_batches(ctx, &request) {
         match validation::at_once(ctx.state, &sent, &mut budget) {
-            Some(verdict) => drop(verdicts.0.insert(place, verdict)),
+            Some(verdict) => drop(verdicts.0.insert(place, (sent.settings, verdict))),
             None => open.push((place, sent)),
         }
     }
@@ -50,11 +59,13 @@ pub(super) fn get(
         return go_on(ctx, request, verdicts);
     }
     let state = Arc::clone(ctx.state);
+    let deadline = state.clock.monotonic() + CHECK_WITHIN;
     let checked = async move {
         let mut is_answering = true;
         for (place, sent) in open {
-            let verdict = validation::in_full(&state, sent, &mut is_answering).await;
-            verdicts.0.insert(place, verdict);
+            let settings = Arc::clone(&sent.settings);
+            let verdict = validation::in_full(&state, sent, &mut is_answering, deadline).await;
+            verdicts.0.insert(place, (settings, verdict));
         }
         verdicts
     };
