@@ -112,6 +112,10 @@ answers: ## asks Apache Kafka about transactions, request by request: the table 
 fuzz: ## every fuzz target for FUZZ_SECONDS each (needs a nightly toolchain)
 	PATH="$$(tests/tools cargo-fuzz):$$PATH" tests/fuzz $(FUZZ_SECONDS)
 
+.PHONY: oracles
+oracles: setup ## RUNS generated schemas and records from SEED on, compared with other libraries (tests/oracles)
+	$(CARGO) run --manifest-path tests/oracles/Cargo.toml --target-dir target/oracles -- $(SEED) $(RUNS)
+
 .PHONY: installed
 installed: quick ## packages, the service, containers, the course on two VMs, and three machines that become a cluster (root, Debian)
 	tests/packages/run

@@ -13,4 +13,5 @@ pub mod login;
 pub mod producer_snapshot;
 pub mod request;
 pub mod response;
+pub mod schema_formats;
 pub mod storage_bench;
