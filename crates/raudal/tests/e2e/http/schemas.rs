@@ -226,6 +226,11 @@ async fn a_subject_has_the_access_rules_of_its_topic() {
             .status,
         403
     );
+    let json = proxy.with("content-type", "application/vnd.kafka.json.v2+json");
+    for path in ["/topics/secretos", "/consumers/g"] {
+        let answer = json.send_text("POST", path, Some("{".to_owned())).await;
+        assert_eq!(answer.status, 403, "{path} authorizes before it parses");
+    }
     let named = Some(json!({ "name": "c" }));
     assert_eq!(
         proxy

@@ -123,7 +123,13 @@ impl Http {
     }
 
     pub(crate) async fn send(&self, method: &str, path: &str, body: Option<Value>) -> Answer {
-        let (head, body) = self.open(method, path, body).await.into_parts();
+        self.send_text(method, path, body.map(|json| json.to_string()))
+            .await
+    }
+
+    /// For a body that a `Value` would change.
+    pub(crate) async fn send_text(&self, method: &str, path: &str, body: Option<String>) -> Answer {
+        let (head, body) = self.open_text(method, path, body).await.into_parts();
         let body = timeout(PATIENCE, body.collect()).await.expect("an end");
         Answer {
             status: head.status.as_u16(),
@@ -139,11 +145,21 @@ impl Http {
         path: &str,
         body: Option<Value>,
     ) -> Response<Incoming> {
+        self.open_text(method, path, body.map(|json| json.to_string()))
+            .await
+    }
+
+    async fn open_text(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<String>,
+    ) -> Response<Incoming> {
         let mut request = Request::builder().method(method).uri(path);
         if body.is_some() {
             request = request.header("content-type", "application/json");
         }
-        let body = Full::from(body.map(|it| it.to_string()).unwrap_or_default());
+        let body = Full::from(body.unwrap_or_default());
         let mut request = request
             .header("host", self.address.to_string())
             .body(body)
