@@ -238,6 +238,9 @@ fn exit_of_code(code: Option<ErrorCode>) -> Exit {
 
 fn hints_of(error: &Error) -> Vec<String> {
     match error {
+        Error::Unsupported {
+            api: "Metadata", ..
+        } => vec!["this may be a controller's port; give the address of a broker".to_owned()],
         Error::BootstrapUnreachable { .. } => vec![
             "is the broker running, and is this its address? Set it with -b HOST:PORT or \
              KCLI_BOOTSTRAP_SERVER"
