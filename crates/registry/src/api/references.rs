@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use schemas::{Dependency, Format, Schema, json_text};
+use schemas::{Dependency, Format, Schema, json_text, protobuf_element_count};
 
 use super::request::{Request, Routed, invalid_schema};
 use crate::content::Content;
@@ -18,12 +18,13 @@ const BYTES_MAX: usize = 4 << 20;
 /// A new schema in JSON may have this many values with its references, and one more for each [`BYTES_PER_VALUE`] of text.
 const FREE_VALUES: usize = 10_000;
 const BYTES_PER_VALUE: usize = 8;
+/// Each of these two limits stands for about 160 MiB while the schema is parsed.
+const JSON_VALUES_MAX: usize = 150_000;
+const PROTOBUF_ELEMENTS_MAX: usize = 40_000;
 
-/// Refuses a new schema whose JSON tree would be out of proportion to its text. Stored schemas are not checked.
-pub(super) fn check_density(state: &State, content: &Content, context: &str) -> Routed<()> {
-    if !content.is_json_text() {
-        return Ok(());
-    }
+/// Refuses a new schema that would take too much memory to parse. Stored schemas are not checked. XML has its limit in the
+/// parser.
+pub(super) fn check_complexity(state: &State, content: &Content, context: &str) -> Routed<()> {
     let dependencies = dependencies(state, content, context)?;
     let texts = || {
         dependencies
@@ -31,11 +32,25 @@ pub(super) fn check_density(state: &State, content: &Content, context: &str) -> 
             .map(|other| &*other.text)
             .chain([&*content.schema])
     };
-    let count: usize = texts().map(json_text::value_count).sum();
-    let most = FREE_VALUES + texts().map(str::len).sum::<usize>() / BYTES_PER_VALUE;
+    let (count, most, what): (usize, _, _) = match Format::named(content.type_name()) {
+        Some(Format::Avro | Format::Json) => {
+            let most = FREE_VALUES + texts().map(str::len).sum::<usize>() / BYTES_PER_VALUE;
+            (
+                texts().map(json_text::value_count).sum(),
+                most.min(JSON_VALUES_MAX),
+                "JSON values",
+            )
+        }
+        Some(Format::Protobuf) => (
+            texts().map(protobuf_element_count).sum(),
+            PROTOBUF_ELEMENTS_MAX,
+            "declarations and options",
+        ),
+        Some(Format::Xml) | None => return Ok(()),
+    };
     if count > most {
         return Err(invalid_schema(format_args!(
-            "it has {count} JSON values, and a schema of its size may have {most}"
+            "it has {count} {what} with its references, and the limit for its size is {most}"
         )));
     }
     Ok(())

@@ -232,7 +232,7 @@ fn prepare(
                 )),
             })?;
     }
-    references::check_density(state, &content, context)?;
+    references::check_complexity(state, &content, context)?;
     let schema = references::parse(request, &content, context)?;
     // An import keeps the text, so that the schema keeps its GUID.
     if state.mode_of(subject) != Mode::Import {

@@ -213,6 +213,17 @@ fn rights_and_limits_are_checked_before_a_tree_is_built() {
     );
     let dense = json!({ "schemaType": "JSON", "schema": json!({ "default": zeros }).to_string() });
     assert_eq!(bench.register("t", dense), 42201);
+    // The second is a descriptor with 42,000 empty messages.
+    for text in [";".repeat(41_000), "IgAiACIA".repeat(14_000)] {
+        let body = json!({ "schemaType": "PROTOBUF", "schema": text });
+        let reply = bench.ask("POST /compatibility/subjects/t/versions?verbose=true", body);
+        assert!(
+            reply["messages"][0]
+                .as_str()
+                .unwrap()
+                .contains("declarations and options")
+        );
+    }
 }
 
 #[test]

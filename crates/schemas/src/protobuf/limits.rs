@@ -1,12 +1,20 @@
 //! Refuses a file before it is compiled if the compiler would take too much stack, time or memory for it.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use prost_reflect::prost::encoding::{
+    DecodeContext, WireType, decode_key, decode_varint, skip_field,
+};
 use prost_reflect::prost_types::FileDescriptorProto;
-use prost_reflect::{DynamicMessage, ReflectMessage as _, Value};
+use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, ReflectMessage as _, Value};
 
+use crate::lexer::tokens;
 use crate::{Error, Result};
 
 /// Of brackets, as protoc has it for messages, and of the parts of a name. The compiler goes into both by recursion.
 const NESTING_MAX: usize = 32;
+/// The recursion limit of prost's decoder.
+const DECODER_DEPTH_MAX: usize = 100;
 /// A full name is stored for each field in it.
 const NAME_BYTES_MAX: usize = 500;
 /// Lists of a descriptor whose items the compiler compares with each other.
@@ -28,6 +36,51 @@ const COUNTS_MAX: [(&str, usize, &str); 8] = [
     ),
     ("uninterpreted_option", 200, "options on one element"),
 ];
+
+/// About how many declarations and options a .proto file or a descriptor in Base64 has, counted without parsing it. Each
+/// takes up to 4 KiB while it is compiled.
+#[must_use]
+pub fn protobuf_element_count(text: &str) -> usize {
+    let text = text.trim_start_matches('\u{feff}').trim();
+    if let Ok(descriptor) = STANDARD.decode(text) {
+        let mut count = 0;
+        count_messages(
+            &descriptor,
+            &FileDescriptorProto::default().descriptor(),
+            0,
+            &mut count,
+        );
+        return count;
+    }
+    let weight = |text| match text {
+        ";" | "," | "{" | "[" => 1,
+        // A map brings a message with two fields.
+        "<" => 2,
+        _ => 0,
+    };
+    tokens(text).map(|token| weight(token.text)).sum()
+}
+
+/// Stops at malformed or too deeply nested bytes, where the decoder fails as well.
+fn count_messages(
+    mut rest: &[u8],
+    of: &MessageDescriptor,
+    depth: usize,
+    count: &mut usize,
+) -> Option<()> {
+    *count += 1;
+    while !rest.is_empty() && depth <= DECODER_DEPTH_MAX {
+        let (number, wire) = decode_key(&mut rest).ok()?;
+        match of.get_field(number).map(|field| field.kind()) {
+            Some(Kind::Message(inner)) if wire == WireType::LengthDelimited => {
+                let length = usize::try_from(decode_varint(&mut rest).ok()?).ok()?;
+                count_messages(rest.split_off(..length)?, &inner, depth + 1, count);
+            }
+            _ => skip_field(wire, number, &mut rest, DecodeContext::default()).ok()?,
+        }
+    }
+    Some(())
+}
 
 pub(super) fn check_text(text: &str) -> Result<()> {
     let (mut depth, mut parts, mut rest) = (0_usize, 0, text.as_bytes());
