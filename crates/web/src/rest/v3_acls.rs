@@ -21,8 +21,11 @@ use utoipa_axum::routes;
 use super::v3::{Cluster, read_body};
 use crate::App;
 use crate::changes::carry_out;
+use crate::json_body::at_most;
 use crate::service::{Refusal, Result};
 
+/// Of one `CreateAcls` or `DeleteAcls` request. A larger one would delay the controller's other work.
+const ACLS_PER_REQUEST: usize = 1000;
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'_')
@@ -58,6 +61,8 @@ struct AclToCreate {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct AclBatch {
+    /// At most 1,000.
+    #[serde(deserialize_with = "at_most::<_, _, ACLS_PER_REQUEST>")]
     data: Vec<AclToCreate>,
 }
 
@@ -232,7 +237,13 @@ async fn delete_acls(cluster: Cluster, Query(query): Query<AclQuery>) -> Result<
         }
     }
     let acls = query.search(&cluster).await?;
-    let change = async |admin: Admin| admin.delete_acls(&acls).await;
+    let change = async |admin: Admin| {
+        let mut results = Vec::with_capacity(acls.len());
+        for chunk in acls.chunks(ACLS_PER_REQUEST) {
+            results.extend(admin.delete_acls(chunk).await?);
+        }
+        Ok(results)
+    };
     let results = carry_out(&cluster.viewer, change).await?;
     let mut deleted = Vec::new();
     for (acl, was_deleted) in acls.iter().zip(results) {
