@@ -1,5 +1,6 @@
 //! The HTTP listener of real nodes.
 
+mod costs;
 mod data;
 mod events;
 mod groups;
@@ -8,6 +9,9 @@ mod logins;
 mod metrics;
 mod records;
 mod rest;
+mod rest_admin;
+mod rest_records;
 mod schemas;
 pub(crate) mod support;
 mod topics;
+mod uploads;
