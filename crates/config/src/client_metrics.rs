@@ -164,7 +164,7 @@ mod tests {
             "user=a",
             "client_id=(",
             "client_id=a)|(b",
-            "client_id=a{5000}",
+            "client_id=a{5000}b",
             "client_id=(?=a)",
         ] {
             let refused = check_match([(MATCH, text)]).map_err(|it| it.to_string());

@@ -36,10 +36,11 @@ pub(super) struct Room {
     answers: Vec<(Token, Answer)>,
 }
 
-/// A topic's id: its name's bytes.
+/// A topic's id: the first bytes of its name.
 pub(super) fn id_of(name: &str) -> TopicId {
     let mut bytes = [0; 16];
-    bytes[..name.len()].copy_from_slice(name.as_bytes());
+    let length = name.len().min(16);
+    bytes[..length].copy_from_slice(&name.as_bytes()[..length]);
     TopicId(Uuid::from_bytes(bytes))
 }
 
