@@ -500,3 +500,45 @@ fn a_merge_leaves_out_conflicting_subjects_and_those_that_reference_them() {
     assert_eq!(target.get("GET /subjects"), json!(["free", "same-version"]));
     assert_eq!(target.get("GET /subjects/same-version/versions/1"), own);
 }
+
+#[test]
+fn patterns_that_cannot_be_checked_are_rejected_or_reported() {
+    let json_schema = |pattern: &str| json!({ "schemaType": "JSON", "schema": json!({ "pattern": pattern }).to_string() });
+    let xml_schema = |pattern: &str| {
+        let schema = format!(
+            "<schema xmlns='http://www.w3.org/2001/XMLSchema'><simpleType name='t'><restriction base='string'>\
+             <pattern value='{pattern}'/></restriction></simpleType></schema>"
+        );
+        json!({ "schemaType": "XML", "schema": schema })
+    };
+    let formats: [&dyn Fn(&str) -> Value; 2] = [&json_schema, &xml_schema];
+    for schema in formats {
+        let mut bench = Bench::default();
+        assert_eq!(bench.register("s", schema("(")), 42201);
+        assert_eq!(
+            bench.ask("POST /compatibility/subjects/s/versions", schema("(")),
+            42201
+        );
+        for path in ["compatibility/subjects/s/versions", "subjects/s/versions"] {
+            let reply = bench.ask(&format!("POST /{path}?warnings=true"), schema("(?=a)"));
+            let warning =
+                "records are not checked against the pattern `(?=a)`: look-around is not supported";
+            assert_eq!(reply["warnings"], json!([warning]));
+            let reply = bench.ask(&format!("POST /{path}"), schema("(?=a)"));
+            assert_eq!(reply.get("warnings"), None);
+        }
+
+        // A version that is stored already is served, found again and followed by others.
+        let mut imported = schema("(");
+        imported["id"] = json!(7);
+        bench.ask("PUT /mode/old", json!({ "mode": "IMPORT" }));
+        assert_eq!(bench.register("old", imported), 7);
+        bench.ask("PUT /mode/old", json!({ "mode": "READWRITE" }));
+        let mut bench = bench.compacted();
+        assert_eq!(bench.register("old", schema("(")), 7);
+        let verdict = bench.ask("POST /compatibility/subjects/old/versions", schema("("));
+        assert_eq!(verdict["is_compatible"], true);
+        let verdict = bench.ask("POST /compatibility/subjects/old/versions", schema("a"));
+        assert!(verdict["is_compatible"].is_boolean(), "{verdict}");
+    }
+}

@@ -1,188 +1,177 @@
-//! Regular expressions of schemas, for an engine that never backtracks.
+//! The regular expressions of a schema.
+//!
+//! No pattern makes parsing fail, because a schema that is already stored has to load. The registry decides from the
+//! [`PatternReport`] whether it accepts a new one.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use regex_automata::meta::{Config, Regex};
+pub(crate) use patterns::PatternSyntax as Dialect;
+use patterns::{CompiledPattern, PatternBudget};
 
-use crate::{Budget, Error, Result};
+use crate::budget::shown;
+use crate::{Budget, Result};
 
-/// Of one compiled pattern, and of all patterns of a schema.
-const PATTERN_BYTES_MAX: usize = 2 << 20;
+/// For compiling one pattern, and all patterns of a schema.
+const PATTERN_STEPS_MAX: usize = 1_000_000;
+const SCHEMA_STEPS_MAX: usize = 5_000_000;
+/// Of all compiled patterns of a schema.
 const SCHEMA_BYTES_MAX: usize = 16 << 20;
-/// Of its text. A class of two characters may take 6 KiB before the limit above is looked at.
-const TEXT_BYTES_MAX: usize = 4000;
-/// What the engine may remember for a pattern on each thread that uses it.
-const CACHE_BYTES: usize = 32 << 10;
+/// Keeps the report small.
+const UNCHECKED_MAX: usize = 100;
 
 #[derive(Debug)]
 pub(crate) struct Pattern {
     /// As the schema has it.
     pub(crate) text: String,
-    /// `None` if it needs backtracking, as look-ahead and back references do, or is too large.
-    regex: Option<Regex>,
-    /// Steps for two bytes of text.
-    weight: usize,
+    /// `None` if the [`PatternReport`] has a warning or an error about it.
+    compiled: Option<CompiledPattern>,
 }
 
 impl Pattern {
     /// `None` for a pattern that cannot be checked.
     pub(crate) fn matches(&self, text: &str, budget: &mut Budget) -> Result<Option<bool>> {
-        let Some(regex) = &self.regex else {
+        let Some(compiled) = &self.compiled else {
             return Ok(None);
         };
-        budget.spend(self.weight.saturating_mul(text.len() / 2 + 1))?;
-        Ok(Some(regex.is_match(text)))
+        let mut rest = PatternBudget::new(budget.left());
+        let matched = compiled.is_match(text, &mut rest);
+        let spent = budget.left() - rest.left();
+        budget.spend(if matched.is_ok() { spent } else { usize::MAX })?;
+        Ok(matched.ok())
     }
 }
 
-/// Whose syntax a pattern has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Dialect {
-    /// JavaScript's, which JSON Schema uses.
-    Ecma,
-    /// XML Schema's: it matches the whole text, and `^` and `$` are ordinary characters.
-    Xml,
+/// The outcome of compiling the patterns of a schema and of its references.
+#[derive(Clone, Debug, Default)]
+pub struct PatternReport {
+    /// One sentence for each pattern that records are not checked against.
+    pub warnings: Vec<String>,
+    /// Why the schema must not be registered: a pattern is not a regular expression, or the patterns exceed a limit.
+    pub error: Option<String>,
+    /// The steps that compiling took.
+    pub steps: usize,
+    /// The approximate memory of the compiled patterns.
+    pub size_bytes: usize,
 }
 
 /// Compiles the patterns of one schema.
 #[derive(Debug, Default)]
 pub(crate) struct Patterns {
     known: HashMap<String, Arc<Pattern>>,
-    pub(crate) size_bytes: usize,
+    pub(crate) report: PatternReport,
 }
 
 impl Patterns {
-    pub(crate) fn compile(&mut self, text: &str, dialect: Dialect) -> Result<Arc<Pattern>> {
+    pub(crate) fn compile(&mut self, text: &str, dialect: Dialect) -> Arc<Pattern> {
         if let Some(known) = self.known.get(text) {
-            return Ok(Arc::clone(known));
+            return Arc::clone(known);
         }
-        let config = Config::new()
-            .nfa_size_limit(Some(PATTERN_BYTES_MAX))
-            .hybrid_cache_capacity(CACHE_BYTES)
-            .onepass(false);
-        let build = || {
-            Regex::builder()
-                .configure(config)
-                .build(&translate(text, dialect))
-                .map_err(|it| it.size_limit())
-        };
-        let built = (text.len() <= TEXT_BYTES_MAX)
-            .then(build)
-            .unwrap_or(Err(None));
-        // An attempt that has reached the limit counts, too: it has taken its time.
-        let size_bytes = built
-            .as_ref()
-            .map_or_else(|limit| limit.unwrap_or(0) / 4, Regex::memory_usage);
-        self.size_bytes += CACHE_BYTES + size_bytes;
-        if self.size_bytes > SCHEMA_BYTES_MAX {
-            let megabytes = SCHEMA_BYTES_MAX >> 20;
-            return Err(Error::invalid(format_args!(
-                "its patterns take more than {megabytes} MiB"
-            )));
-        }
-        // At worst each byte visits every place of the pattern, with its repetitions written out.
-        let counts = text.split(['{', ',', '}']).filter_map(|it| it.parse().ok());
-        let places = text
-            .len()
-            .saturating_mul(counts.max().unwrap_or(1))
-            .min(size_bytes / 64);
         let pattern = Arc::new(Pattern {
             text: text.to_owned(),
-            regex: built.ok(),
-            weight: 1 + places / 16,
+            compiled: self.report.compile(text, dialect),
         });
         self.known
             .insert(pattern.text.clone(), Arc::clone(&pattern));
-        Ok(pattern)
+        pattern
     }
 }
 
-/// The same pattern in the syntax of the crate `regex`.
-fn translate(text: &str, dialect: Dialect) -> String {
-    let (mut out, mut class_depth) = (String::new(), 0_usize);
-    let mut characters = text.chars().peekable();
-    while let Some(character) = characters.next() {
-        match (character, dialect) {
-            ('\\', _) => match characters.next() {
-                Some(name) if let Some(class) = class(name, dialect) => out.push_str(class),
-                // `\<` and `\>` would be the ends of a word.
-                Some(literal @ ('<' | '>')) => out.push(literal),
-                other => out.extend(['\\'].into_iter().chain(other)),
-            },
-            // Subtraction: `[a-z-[aeiou]]`.
-            ('-', Dialect::Xml) if class_depth > 0 && characters.peek() == Some(&'[') => {
-                out.push_str("--");
-            }
-            ('[', Dialect::Ecma) | ('&' | '~', _) if class_depth > 0 => {
-                out.extend(['\\', character]);
-            }
-            ('^' | '$', Dialect::Xml) if class_depth == 0 => out.extend(['\\', character]),
-            _ => {
-                match character {
-                    '[' => class_depth += 1,
-                    ']' => class_depth = class_depth.saturating_sub(1),
-                    _ => {}
+impl PatternReport {
+    fn compile(&mut self, text: &str, dialect: Dialect) -> Option<CompiledPattern> {
+        if self.steps > SCHEMA_STEPS_MAX || self.size_bytes > SCHEMA_BYTES_MAX {
+            let megabytes = SCHEMA_BYTES_MAX >> 20;
+            self.error.get_or_insert_with(|| {
+                format!("its patterns take more than {megabytes} MiB or too much work to compile")
+            });
+            self.warn(text, "the schema has too many patterns");
+            return None;
+        }
+        let mut budget = PatternBudget::new(PATTERN_STEPS_MAX);
+        let compiled = CompiledPattern::compile(text, dialect, &mut budget);
+        self.steps += PATTERN_STEPS_MAX - budget.left();
+        match &compiled {
+            Ok(compiled) => self.size_bytes += compiled.size_bytes(),
+            Err(reason) => {
+                if matches!(reason, patterns::Error::Invalid(_)) {
+                    self.error.get_or_insert_with(|| {
+                        let text = shown(text);
+                        format!("the pattern `{text}` is not a regular expression: {reason}")
+                    });
                 }
-                out.push(character);
+                self.warn(text, &reason.to_string());
             }
         }
+        compiled.ok()
     }
-    match dialect {
-        Dialect::Ecma => out,
-        Dialect::Xml => format!("^(?:{out})$"),
-    }
-}
 
-fn class(name: char, dialect: Dialect) -> Option<&'static str> {
-    Some(match (dialect, name) {
-        (Dialect::Ecma, 'd') => "[0-9]",
-        (Dialect::Ecma, 'D') => "[^0-9]",
-        (Dialect::Ecma, 'w') => "[0-9A-Za-z_]",
-        (Dialect::Ecma, 'W') => "[^0-9A-Za-z_]",
-        (Dialect::Xml, 's') => r"[ \t\n\r]",
-        (Dialect::Xml, 'S') => r"[^ \t\n\r]",
-        (Dialect::Xml, 'w') => r"[^\p{P}\p{Z}\p{C}]",
-        (Dialect::Xml, 'W') => r"[\p{P}\p{Z}\p{C}]",
-        (Dialect::Xml, 'i') => r"[_:A-Za-z\x{C0}-\x{EFFFF}]",
-        (Dialect::Xml, 'I') => r"[^_:A-Za-z\x{C0}-\x{EFFFF}]",
-        (Dialect::Xml, 'c') => r"[\-._:0-9A-Za-z\x{B7}\x{C0}-\x{EFFFF}]",
-        (Dialect::Xml, 'C') => r"[^\-._:0-9A-Za-z\x{B7}\x{C0}-\x{EFFFF}]",
-        _ => return None,
-    })
+    fn warn(&mut self, text: &str, reason: &str) {
+        if self.warnings.len() < UNCHECKED_MAX {
+            let text = shown(text);
+            let warning = format!("records are not checked against the pattern `{text}`: {reason}");
+            self.warnings.push(warning);
+        } else {
+            self.error.get_or_insert_with(|| {
+                format!("more than {UNCHECKED_MAX} of its patterns cannot be checked")
+            });
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::Dialect::{Ecma, Xml};
     use super::*;
+    use crate::Error;
+
+    fn report(texts: impl IntoIterator<Item = String>) -> PatternReport {
+        let mut patterns = Patterns::default();
+        for text in texts {
+            patterns.compile(&text, Ecma);
+        }
+        patterns.report
+    }
 
     #[test]
-    fn each_dialect_keeps_its_meaning() {
-        use Dialect::{Ecma, Xml};
-        for (dialect, pattern, text, expected) in [
-            (Ecma, "b", "abc", Some(true)),
-            (Xml, "b", "abc", Some(false)),
-            (Ecma, r"^\w+$", "año", Some(false)),
-            (Xml, r"\w+", "año", Some(true)),
-            (Xml, r"$\d", "$5", Some(true)),
-            (Xml, "[a-z-[aeiou]]+", "xyz", Some(true)),
-            (Xml, "[a-z-[aeiou]]+", "xa", Some(false)),
-            (Ecma, r"^[[\d]+$", "[1", Some(true)),
-            (Ecma, "^(?=a)", "b", None),
+    fn ordinary_patterns_are_checked() {
+        for (dialect, text, matching, other) in [
+            (Ecma, r"^[\p{L} ]{1,50}$", "José Peña", "123"),
+            (Ecma, "^.{1,4000}$", "a", ""),
+            (Ecma, "^{[a-z]+}$", "{a}", "a"),
+            (Xml, r"\w{1,50}", "año", "!!!"),
+            (Xml, r"\p{IsBasicLatin}{2}", "ab", "añ"),
         ] {
-            let compiled = Patterns::default().compile(pattern, dialect).unwrap();
-            let matched = compiled.matches(text, &mut Budget::new(1000)).unwrap();
-            assert_eq!(matched, expected, "{pattern} on {text}");
+            let pattern = Patterns::default().compile(text, dialect);
+            let matches = |value| pattern.matches(value, &mut Budget::new(1000));
+            assert_eq!(matches(matching), Ok(Some(true)), "{text}");
+            assert_eq!(matches(other), Ok(Some(false)), "{text}");
         }
     }
 
     #[test]
-    fn a_short_pattern_cannot_take_much_memory() {
-        let mut patterns = Patterns::default();
-        let huge = patterns
-            .compile("((a{100}){100}){100}", Dialect::Ecma)
-            .unwrap();
-        assert_eq!(huge.matches("b", &mut Budget::new(10)), Ok(None));
-        assert!((0..1000).any(|it| patterns.compile(&it.to_string(), Dialect::Ecma).is_err()));
+    fn a_pattern_is_charged_by_the_bytes_of_the_text() {
+        let pattern = Patterns::default().compile(r"^\S.{1,1000}$", Ecma);
+        let (text, mut budget) = ("a".repeat(200), Budget::new(50_000));
+        assert!((0..1000).all(|_| pattern.matches(&text, &mut budget) == Ok(Some(true))));
+        let long = "a".repeat(1 << 20);
+        assert_eq!(pattern.matches(&long, &mut budget), Err(Error::TooCostly));
+    }
+
+    #[test]
+    fn every_unchecked_pattern_is_reported() {
+        let unchecked = report(["^(?=a)", "a", r"(a)\1", "((a{100}){100}){100}"].map(String::from));
+        assert_eq!((unchecked.warnings.len(), unchecked.error), (3, None));
+        assert!(report(["(".to_owned()]).error.is_some());
+        assert!(
+            report((0..101).map(|number| format!("(?={number})")))
+                .error
+                .is_some()
+        );
+    }
+
+    #[test]
+    fn the_patterns_of_a_schema_have_a_limit() {
+        let many = report((0..1000).map(|number| number.to_string()));
+        assert!(many.error.is_some() && many.size_bytes < SCHEMA_BYTES_MAX + (1 << 20));
     }
 }

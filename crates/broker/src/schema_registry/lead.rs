@@ -9,7 +9,7 @@ use bytes::Bytes;
 use registry::{Decision, Record, Reply, TOPIC};
 use security::Principal;
 use security::acl::Guard;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 use types::LeaderEpoch;
 
 use super::host::Loaded;
@@ -111,7 +111,11 @@ fn decide(
     let guard = asker
         .as_ref()
         .map_or(Guard::OPEN, |it| it.guard(state, &image));
-    let Decision { reply, records } = registry::decide(&loaded.state, &question.call, guard);
+    let Decision {
+        reply,
+        records,
+        warnings,
+    } = registry::decide(&loaded.state, &question.call, guard);
     if records.is_empty() {
         let is_safe = is_sure || (reply.status == 200 && question.bears_old_state());
         return is_safe
@@ -125,6 +129,14 @@ fn decide(
         return Err(Unanswered::NotNow);
     }
     let appended = append(state, partition, led_since, records)?;
+    for warning in warnings {
+        let path = question.call.path.join("/");
+        warn!(
+            ?path,
+            ?warning,
+            "a registered schema has a pattern that cannot be checked"
+        );
+    }
     if let Some((principal, host)) = &question.user {
         let (method, path) = (&question.call.method, question.call.path.join("/"));
         info!(target: "audit", ?principal, %host, ?method, ?path, "changes the schema registry");

@@ -31,6 +31,9 @@ pub struct Decision {
     pub reply: Reply,
     /// To be appended as one batch.
     pub records: Vec<Record>,
+    /// The patterns of the submitted schema that records are not checked against. With `warnings=true` in the query, the reply
+    /// has them too.
+    pub warnings: Vec<String>,
 }
 
 /// Decides about a call of a user who may do what the guard says.
@@ -48,11 +51,23 @@ pub fn decide(state: &State, call: &Call, guard: Guard<'_>) -> Decision {
         check_size(state, call, &request.records)?;
         Ok(reply)
     });
-    let (reply, records) = match routed {
+    let (mut reply, records) = match routed {
         Ok(reply) => (reply, request.records),
         Err(refusal) => (refusal, Vec::new()),
     };
-    Decision { reply, records }
+    let warnings = request.warnings;
+    // Only on request, because a client of another registry may reject a field that it does not know.
+    if call.is_set("warnings")
+        && !warnings.is_empty()
+        && let Some(body) = reply.body.as_object_mut()
+    {
+        body.insert("warnings".to_owned(), json!(warnings));
+    }
+    Decision {
+        reply,
+        records,
+        warnings,
+    }
 }
 
 fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {

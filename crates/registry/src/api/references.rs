@@ -70,9 +70,11 @@ pub(super) fn parse(request: &mut Request<'_>, content: &Content, context: &str)
     let steps = 1000 + (size_bytes + content.schema.len()) / 2;
     request.budget.spend(steps).map_err(invalid_schema)?;
     let schema = Schema::parse(format, &content.schema, &dependencies).map_err(invalid_schema)?;
+    // A step of a pattern takes about a quarter as long as a step of a call.
+    let pattern_steps = schema.patterns().map_or(0, |report| report.steps / 4);
     request
         .budget
-        .spend(schema.size_bytes() / 200)
+        .spend(schema.size_bytes() / 200 + pattern_steps)
         .map_err(invalid_schema)?;
     Ok(schema)
 }

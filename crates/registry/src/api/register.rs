@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use schemas::{Format, json_text};
+use schemas::{Format, Schema, json_text};
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::json;
@@ -87,7 +87,20 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
             }
         };
     let is_verbose = request.call.is_set("verbose");
-    let reasons = match prepare(request, &subject, submitted.content, false) {
+    let prepared = prepare(request, &subject, submitted.content, false).and_then(|candidate| {
+        let search = VersionSearch {
+            with_deleted: false,
+            is_normalised: normalises(request, &subject, false),
+            needs_exact_numbers: false,
+        };
+        match check_patterns(&candidate.schema) {
+            Err(refusal) if existing(request, &subject, &candidate, search).is_none() => {
+                Err(refusal)
+            }
+            _ => Ok(candidate),
+        }
+    });
+    let reasons = match prepared {
         Ok(Candidate { content, schema }) => {
             let content = inherit(request, &subject, content);
             compatibility::reasons(
@@ -178,6 +191,7 @@ pub(super) fn under(
             "its version is not one more than the previous version",
         )),
         (_, None) => {
+            check_patterns(&schema)?;
             let mut content = inherit(request, subject, content);
             if number.is_some() || content.property(VERSION_PROPERTY).is_some() {
                 let properties = &mut content.metadata.get_or_insert_default().properties;
@@ -190,6 +204,12 @@ pub(super) fn under(
 
 fn normalises(request: &Request<'_>, subject: &str, is_asked_for: bool) -> bool {
     is_asked_for || request.state.config_of(subject).normalize == Some(true)
+}
+
+/// Rejects a new version with a malformed pattern. Stored and imported versions may have one.
+fn check_patterns(schema: &Schema) -> Routed<()> {
+    let error = schema.patterns().and_then(|report| report.error.as_ref());
+    error.map_or(Ok(()), |error| Err(invalid_schema(error)))
 }
 
 /// Parses the schema, and returns it in the form in which it is stored.
@@ -234,6 +254,11 @@ fn prepare(
     }
     references::check_complexity(state, &content, context)?;
     let schema = references::parse(request, &content, context)?;
+    let warnings = schema
+        .patterns()
+        .into_iter()
+        .flat_map(|report| &report.warnings);
+    request.warnings.extend(warnings.cloned());
     // An import keeps the text, so that the schema keeps its GUID.
     if state.mode_of(subject) != Mode::Import {
         content.schema = schema.canonical(is_normalised).into();

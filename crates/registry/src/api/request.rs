@@ -31,6 +31,8 @@ pub(super) struct Request<'a> {
     /// Of the subjects that name none.
     pub(super) context: String,
     pub(super) budget: Budget,
+    /// See [`super::Decision::warnings`].
+    pub(super) warnings: Vec<String>,
     pub(super) records: Vec<Record>,
     /// The highest id that these records give.
     pub(super) given_id: i32,
@@ -44,6 +46,7 @@ impl<'a> Request<'a> {
             guard,
             context,
             budget: Budget::new(STEPS),
+            warnings: Vec::new(),
             records: Vec::new(),
             given_id: 0,
         }

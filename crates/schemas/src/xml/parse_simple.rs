@@ -80,7 +80,7 @@ pub(super) fn restrict<'a, 'i: 'a>(
             Some(reason) => Err(Error::invalid(reason).within(name)),
         };
         match name {
-            "pattern" => patterns.push(compiled.compile(value()?, Dialect::Xml)?),
+            "pattern" => patterns.push(compiled.compile(value()?, Dialect::Xml)),
             "enumeration" => drop(values.insert(base.identity(value()?))),
             "minInclusive" | "minExclusive" => new.minimum = limit()?,
             "maxInclusive" | "maxExclusive" => new.maximum = limit()?,

@@ -8,7 +8,7 @@ use super::ask::Registry;
 use super::files::SchemaFile;
 use crate::context::Context;
 use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, fact};
+use crate::output::{Facts, Page, Report, fact, note};
 
 /// Unchanged lines that are shown around a difference.
 const CONTEXT_LINES: usize = 3;
@@ -78,9 +78,8 @@ pub(super) async fn run(command: Command, context: &Context) -> Result {
 async fn register(wanted: &Register, context: &Context) -> Result<Report> {
     let (body, registry) = (wanted.schema.body()?, Registry::find(context).await?);
     let path = ["subjects", &wanted.schema.subject, "versions"];
-    let registered = registry
-        .call("POST", &path, &[("normalize", wanted.normalize)], &body)
-        .await;
+    let flags = [("normalize", wanted.normalize), ("warnings", true)];
+    let registered = registry.call("POST", &path, &flags, &body).await;
     let version = match registered {
         Err(failure) if failure.message.contains("is incompatible with") => {
             return Err(verdict(&registry, &wanted.schema.subject, &body)
@@ -90,6 +89,7 @@ async fn register(wanted: &Register, context: &Context) -> Result<Report> {
         }
         registered => registered?,
     };
+    print_warnings(&version);
     let facts = Facts::default()
         .with("subject", "subject", fact(&version["subject"]))
         .with("version", "version", fact(&version["version"]))
@@ -108,12 +108,26 @@ async fn check(schema: &SchemaFile, context: &Context) -> Result<Report> {
     ))
 }
 
+/// Names the patterns of the schema that brokers cannot check, on standard error.
+fn print_warnings(response: &Value) {
+    let warnings = response["warnings"].as_array().into_iter().flatten();
+    for warning in warnings.filter_map(Value::as_str) {
+        note(&format!("warning: {warning}"));
+    }
+}
+
 /// Fails with a hint for each reason why the subject would not take the schema.
 async fn verdict(registry: &Registry, subject: &str, body: &Value) -> Result {
     let path = ["compatibility", "subjects", subject, "versions"];
     let verdict = registry
-        .call("POST", &path, &[("verbose", true)], body)
+        .call(
+            "POST",
+            &path,
+            &[("verbose", true), ("warnings", true)],
+            body,
+        )
         .await?;
+    print_warnings(&verdict);
     if verdict["is_compatible"] == true {
         return Ok(());
     }
