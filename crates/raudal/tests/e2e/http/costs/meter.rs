@@ -16,8 +16,10 @@ use crate::http::support::{Http, SERVICES};
 use crate::support::{Server, in_shell, raudal, write};
 
 const MIB: usize = 1 << 20;
-/// What the resident set may grow by besides 16 times the request and 1 MiB: pages of the unoptimized program that run
-/// for the first time, stacks of new threads, and the allocator's partly used pages.
+/// The memory that a request may take for each of its bytes, besides 1 MiB.
+pub(super) const GROWTH_FACTOR: usize = 16;
+/// What the resident set may grow by besides that: pages of the unoptimized program that run for the first time,
+/// stacks of new threads, and the allocator's partly used pages.
 const ALLOWANCE_BYTES: usize = 8 * MIB;
 /// Of the server's address space. A request that exceeds it ends the server instead of the machine.
 const ADDRESS_SPACE_KIB: usize = 4 << 20;
@@ -49,6 +51,8 @@ pub(super) struct CostMeter {
     _dir: TempDir,
     /// The values of the parameters in routes.
     pub(super) parameters: Vec<(&'static str, String)>,
+    /// [`GROWTH_FACTOR`], except for the requests for which the manual states a higher one.
+    pub(super) growth_factor: usize,
     /// As in `proxy POST /topics/{topic}`.
     pub(super) measured_routes: BTreeSet<String>,
     pub(super) failures: Vec<String>,
@@ -68,6 +72,7 @@ impl CostMeter {
             server: Server::spawn(command),
             _dir: dir,
             parameters: Vec::new(),
+            growth_factor: GROWTH_FACTOR,
             measured_routes: BTreeSet::new(),
             failures: Vec::new(),
         }
@@ -166,7 +171,7 @@ impl CostMeter {
         done.cancel();
         let stall = other_client.await.expect("another client is served");
         let growth = peak_bytes(&process).saturating_sub(before);
-        let limit = 16 * size_bytes + MIB + ALLOWANCE_BYTES;
+        let limit = self.growth_factor * size_bytes + MIB + ALLOWANCE_BYTES;
         let line = format!(
             "{:>6} KiB sent, peak +{:>6} KiB of {:>6}, {:>5} ms, longest stall {:>4} ms: {label}",
             size_bytes >> 10,

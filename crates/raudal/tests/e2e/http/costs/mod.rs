@@ -14,7 +14,7 @@ use protocol::messages::list_transactions::ListTransactionsRequest;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use self::meter::{CostMeter, MeteredPort};
+use self::meter::{CostMeter, GROWTH_FACTOR, MeteredPort};
 use super::support::Http;
 
 const MIB: usize = 1 << 20;
@@ -130,12 +130,14 @@ async fn registry(meter: &mut CostMeter, port: &MeteredPort) {
         "syntax = \"proto3\";{}",
         items("message M#{}", 39_000).replace(',', "")
     );
-    for (format, schema) in [
-        ("AVRO", avro),
-        ("JSON", json_schema),
-        ("PROTOBUF", protobuf),
-        ("XML", xml),
+    // Schemas and rules are parsed into trees. Their factors are those under "Limits" in docs/schemas.md.
+    for (format, schema, growth_factor) in [
+        ("AVRO", avro, 50),
+        ("JSON", json_schema, 50),
+        ("PROTOBUF", protobuf, 150),
+        ("XML", xml, 50),
     ] {
+        meter.growth_factor = growth_factor;
         let body = json!({ "schemaType": format, "schema": schema }).to_string();
         let mut routes = vec![format!("POST /subjects/{format}/versions")];
         if format == "AVRO" {
@@ -152,9 +154,11 @@ async fn registry(meter: &mut CostMeter, port: &MeteredPort) {
     }
     let rules = r#"{"defaultRuleSet":{"domainRules":[*]}}"#;
     let most = filled(rules, r##"{"name":"rule#","type":"CEL"}"##, 3300);
+    meter.growth_factor = 200;
     meter
         .http(port, "PUT /config/small", "3,300 rules", 200, most)
         .await;
+    meter.growth_factor = GROWTH_FACTOR;
     let too_many = filled(rules, "{}", 690_000);
     meter
         .http(port, "PUT /config/small", "690,000 rules", 422, too_many)
