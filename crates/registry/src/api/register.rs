@@ -95,6 +95,7 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
         };
         match check_patterns(&candidate.schema) {
             Err(refusal) if existing(request, &subject, &candidate, search).is_none() => {
+                request.warnings.clear();
                 Err(refusal)
             }
             _ => Ok(candidate),
