@@ -11,7 +11,8 @@ use axum::http::header::HeaderName;
 use axum::http::request::Parts;
 use axum::response::Response;
 use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::DecodePaddingMode;
+use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
 use parking_lot::Mutex;
@@ -32,6 +33,11 @@ use crate::service::{Refusal, Result};
 const PARSED_BYTES_MAX: usize = 64 << 20;
 /// Of the keys and values of one answer.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
+/// Writes padding, and like Java's decoder does not require it.
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &base64::alphabet::STANDARD,
+    PAD.with_decode_padding_mode(DecodePaddingMode::Indifferent),
+);
 
 /// How keys and values are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,7 +139,7 @@ impl Encoder {
         match self {
             Self::Binary => {
                 let text: String = serde_json::from_str(value.get()).map_err(|_other| not_text)?;
-                let decoded = STANDARD.decode_vec(text, &mut bytes);
+                let decoded = BASE64.decode_vec(text, &mut bytes);
                 decoded.map_err(|error| format!("it is not Base64: {error}"))?;
             }
             Self::Text => bytes = read::<String>(value).map_err(|_other| not_text)?.into(),
@@ -433,7 +439,7 @@ impl RecordSide {
                 let decoded = schema.decode(payload, budget);
                 decoded.map_err(|error| error.to_string())
             }
-            (Embedding::Binary, _) => quoted(&STANDARD.encode(bytes)),
+            (Embedding::Binary, _) => quoted(&BASE64.encode(bytes)),
             (Embedding::Json, _) => {
                 serde_json::from_slice(bytes).map_err(|error| error.to_string())
             }

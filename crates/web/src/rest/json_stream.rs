@@ -88,7 +88,8 @@ impl JsonObjectStream {
                 Ok(Some(())) => {}
                 _ => {
                     let message = "The body ends or stalls within a record, or is not JSON";
-                    return self.end((!is_idle).then(|| Refusal::new(400, message)));
+                    let is_cut_off = !self.is_between_objects();
+                    return self.end(is_cut_off.then(|| Refusal::new(400, message)));
                 }
             }
         }
@@ -103,8 +104,11 @@ impl JsonObjectStream {
             .remaining_bytes
             .map(|bytes| bytes.saturating_sub(chunk.len()));
         let needed_bytes = rest_of_record.max(chunk.len());
-        self.reservation.grow(chunk.len(), needed_bytes).await;
+        // The chunk is stored first, so that its records get an error if the wait for memory times out.
+        let size_bytes = chunk.len();
         self.buffer.extend_from_slice(&chunk);
+        drop(chunk);
+        self.reservation.grow(size_bytes, needed_bytes).await;
         Some(())
     }
 
@@ -174,6 +178,16 @@ mod tests {
                 JsonObjectStream::new(body, None, BodyBudget::default().reservation(None));
             assert_eq!(objects.next().await.unwrap().is_ok(), is_in_time);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_record_that_finds_no_memory_in_time_gets_an_error() {
+        let budget = BodyBudget::default();
+        let mut other = budget.reservation(Some("ana"));
+        other.grow(16 << 20, 16 << 20).await;
+        let body = Body::from("{}").into_data_stream();
+        let mut objects = JsonObjectStream::new(body, Some(2), budget.reservation(Some("ana")));
+        assert!(objects.next().await.unwrap().is_err());
     }
 
     #[tokio::test]

@@ -126,7 +126,10 @@ async fn write(
     let body = Body::<NewRecords>::from_request(request, &()).await?;
     let size_bytes = body.0.records.get().len();
     let (body, keys, values) = match Encoder::plain(embedding) {
-        Some(encoder) => (body, encoder.clone(), encoder),
+        Some(encoder) => {
+            body.0.check_has_no_schema()?;
+            (body, encoder.clone(), encoder)
+        }
         None => {
             // The records are checked first, so that an invalid request registers no schema.
             let scan = move || Ok((body.0.sides_in_use()?, body));
@@ -147,13 +150,30 @@ async fn write(
     };
     let is_costly = keys.is_costly(size_bytes) || values.is_costly(size_bytes);
     let Body(new, held) = body;
-    let encode = move || Ok((new.encode(&keys, &values)?, held));
+    let encode = move || Ok((new.encode(&keys, &values, partition)?, held));
     let (records, _held) = compute(is_costly, encode).await?;
     let results = send(&schemas.viewer, topic, partition, records).await?;
     Ok(respond(&written, results).await)
 }
 
 impl NewRecords {
+    /// A format without schemas would ignore one, and the client would believe that its records were checked.
+    fn check_has_no_schema(&self) -> Result<()> {
+        let fields = [
+            ("key_schema", self.key_schema.is_some()),
+            ("key_schema_id", self.key_schema_id.is_some()),
+            ("value_schema", self.value_schema.is_some()),
+            ("value_schema_id", self.value_schema_id.is_some()),
+        ];
+        let Some((field, _)) = fields.iter().find(|(_, is_given)| *is_given) else {
+            return Ok(());
+        };
+        let message = format_args!(
+            "Invalid field `{field}`: the Content-Type names a format that has no schemas"
+        );
+        Err(Refusal::new(422, message))
+    }
+
     /// Parses one record at a time, after their number has been checked.
     fn records(&self) -> Result<impl ExactSizeIterator<Item = Result<NewRecord>>> {
         let list = || children(&self.records).map_err(|error| error.within(".records"));
@@ -183,7 +203,13 @@ impl NewRecords {
             })
     }
 
-    fn encode(&self, keys: &Encoder, values: &Encoder) -> Result<EncodedRecords> {
+    /// `partition` is the one in the request's path, which no record may contradict.
+    fn encode(
+        &self,
+        keys: &Encoder,
+        values: &Encoder,
+        partition: Option<i32>,
+    ) -> Result<EncodedRecords> {
         let size_bytes = self.records.get().len();
         let mut budget = Budget::for_records(size_bytes + ALLOWANCE_BYTES);
         let (bytes_max, mut total_bytes) = (EXPANSION_MAX * size_bytes + ALLOWANCE_BYTES, 0);
@@ -209,6 +235,14 @@ impl NewRecords {
                 Ok(bytes)
             };
             let new = new?;
+            if let Some((own, of_path)) = new.partition.zip(partition)
+                && own != of_path
+            {
+                let message = format_args!(
+                    "Invalid field `records[{index}].partition`: the path names partition {of_path}"
+                );
+                return Err(Refusal::new(422, message));
+            }
             let record = EncodedRecord {
                 key: encode(RecordSide::Key, keys, new.key)?,
                 value: encode(RecordSide::Value, values, new.value)?,
@@ -343,7 +377,7 @@ mod tests {
     use crate::rest::body::parse;
 
     fn encode(body: &str, values: &Encoder) -> Result<EncodedRecords> {
-        parse::<NewRecords>(body.as_bytes())?.encode(&Encoder::Json, values)
+        parse::<NewRecords>(body.as_bytes())?.encode(&Encoder::Json, values, None)
     }
 
     #[test]
@@ -371,6 +405,30 @@ mod tests {
             encode(body, &Encoder::Json).unwrap(),
             [Some(Box::new(tombstone))]
         );
+    }
+
+    #[test]
+    fn a_field_that_would_be_ignored_is_rejected_by_name() {
+        let body =
+            br#"{"key_schema": null, "value_schema_id": 1, "records": [{}, {"partition": 2}]}"#;
+        let new: NewRecords = parse(body).unwrap();
+        let refusal = new.check_has_no_schema().unwrap_err();
+        assert!(refusal.message.contains("`value_schema_id`"), "{refusal:?}");
+        let encode = |partition| new.encode(&Encoder::Json, &Encoder::Json, Some(partition));
+        assert!(encode(2).is_ok());
+        let refusal = encode(0).unwrap_err();
+        assert!(
+            refusal.message.contains("`records[1].partition`"),
+            "{refusal:?}"
+        );
+    }
+
+    #[test]
+    fn base64_needs_no_padding() {
+        let body = r#"{"records": [{"value": "YQ"}, {"value": "YQ=="}]}"#;
+        for record in encode(body, &Encoder::Binary).unwrap() {
+            assert_eq!(record.unwrap().value.unwrap(), "a");
+        }
     }
 
     #[test]

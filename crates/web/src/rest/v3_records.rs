@@ -373,7 +373,7 @@ impl Writer {
         side: RecordSide,
         data: Option<Data>,
     ) -> Result<Option<(Bytes, ProducedData)>> {
-        let Some((choice, json)) = data.and_then(|data| data.split(side)) else {
+        let Some((choice, json)) = data.map_or(Ok(None), |data| data.split(side))? else {
             return Ok(None);
         };
         let (encoder, mut produced) = self.choose(choice).await?;
@@ -449,8 +449,9 @@ impl Writer {
 }
 
 impl Data {
-    /// `None` if `data` is null.
-    fn split(self, side: RecordSide) -> Option<(EncoderChoice, Box<RawValue>)> {
+    /// `None` if `data` is null. The other fields are checked even then, because a payload that was sent without its
+    /// wrapper, such as `{"type": "order"}`, must not become a tombstone.
+    fn split(self, side: RecordSide) -> Result<Option<(EncoderChoice, Box<RawValue>)>> {
         let choice = EncoderChoice {
             side,
             r#type: self.r#type,
@@ -460,7 +461,8 @@ impl Data {
             schema_version: self.schema_version,
             schema: self.schema,
         };
-        Some((choice, self.data?))
+        choice.embedding()?;
+        Ok(self.data.map(|data| (choice, data)))
     }
 }
 
@@ -468,7 +470,10 @@ impl EncoderChoice {
     /// The format that `type` names. Rejects a field that another would override, as Confluent's proxy does.
     fn embedding(&self) -> Result<Option<Embedding>> {
         let embedding = self.r#type.as_deref().map(Embedding::named).transpose();
-        let embedding = embedding.map_err(|reason| Refusal::new(400, reason))?;
+        let side = self.side;
+        let embedding = embedding.map_err(|reason| {
+            Refusal::new(422, format_args!("Invalid field `{side}.type`: {reason}"))
+        })?;
         let is_plain = embedding.and_then(Encoder::plain).is_some();
         let selectors = [
             ("type", is_plain),
@@ -483,7 +488,6 @@ impl EncoderChoice {
         ];
         let mut given = selectors.iter().filter(|(_, is_given)| *is_given);
         if let (Some((first, _)), Some((second, _))) = (given.next(), given.next()) {
-            let side = self.side;
             let message = format_args!(
                 "Invalid field `{side}.{second}`: it cannot be used with this `{first}`"
             );
@@ -501,7 +505,7 @@ mod tests {
     fn unknown_and_conflicting_fields_are_rejected_by_name() {
         let check = |json: &str| {
             let data = parse_streamed(json.as_bytes())?.value.unwrap();
-            data.split(RecordSide::Value).unwrap().0.embedding()
+            data.split(RecordSide::Value)?.unwrap().0.embedding()
         };
         for (json, field) in [
             (r#"{"records": [{"value": 1}]}"#, "`records`"),
@@ -511,6 +515,11 @@ mod tests {
                 "`headers[0].data`",
             ),
             (r#"{"id": "a"}"#, "`id`"),
+            (r#"{"value": {"type": "order"}}"#, "`value.type`"),
+            (
+                r#"{"value": {"type": "JSON", "subject": "a"}}"#,
+                "`value.subject`",
+            ),
             (
                 r#"{"value": {"type": "JSON", "schema_id": 1, "data": 1}}"#,
                 "`value.schema_id`",
