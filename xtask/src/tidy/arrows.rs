@@ -108,7 +108,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "kcli",
         &[
             "types", "protocol", "security", "config", "storage", "client", "inspect", "net",
-            "rpc", "lab", "mirror",
+            "rpc", "lab", "mirror", "schemas",
         ],
     ),
     // tests across crates
