@@ -56,6 +56,8 @@ class Cluster:
         kinds = ("PLAINTEXT", "SSL", "CONTROLLER", "HTTP")
         self.address = {(n, kind): f"127.0.0.1:{reserve_port(stack)}" for n in NODES for kind in kinds}
         self.bootstrap = ",".join(self.address[n, "PLAINTEXT"] for n in NODES)
+        # Only a node with a flow exports the mirror's metrics. Nothing listens at this flow's source.
+        self.mirror_source = f"127.0.0.1:{reserve_port(stack)}"
         self.processes: dict[int, subprocess.Popen] = {}
         key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-"]
         request = ["openssl", "req", "-x509", *key, "-days", "90", "-subj", "/CN=localhost"]
@@ -80,6 +82,10 @@ ssl.keystore.location={self.work}/node.pem
 log.dirs={self.work}/data-{node}
 offsets.topic.num.partitions=3
 group.initial.rebalance.delay.ms=0
+raudal.mirror.clusters=A,B
+raudal.mirror.A.bootstrap.servers={self.mirror_source}
+raudal.mirror.B.bootstrap.servers={self.bootstrap}
+raudal.mirror.A->B.enabled=true
 """
 
     def start(self, node: int) -> None:
