@@ -25,7 +25,7 @@ const PAGES: &[Excerpt] = &[
     ("docs/schemas.md", &[0, 1], ""),
     (
         "docs/rest.md",
-        &[0, 1],
+        &[0, 1, 2],
         "kcli consume plantas --from-beginning -e | grep verde",
     ),
     ("docs/security.md", &[0, 1, 3, 5, 6, 2], ""),
