@@ -206,9 +206,54 @@ fn the_work_on_a_wide_content_model_grows_with_the_document() {
 }
 
 #[test]
+fn nested_limits_on_occurrences_are_exact_and_take_little_work() {
+    let run = |count| format!("<r>{}</r>", "<a/>".repeat(count));
+    let nested = |outer: (usize, usize), inner: (usize, usize)| {
+        let occurs = |(min, max)| format!("minOccurs='{min}' maxOccurs='{max}'");
+        let (outer, inner) = (occurs(outer), occurs(inner));
+        xml_content(&format!(
+            "<sequence {outer}><element name='a' {inner}/></sequence>"
+        ))
+    };
+    let wide = nested((1, 99), (1, 99));
+    assert_eq!(check(&wide, run(99 * 99)), Ok(()));
+    let error = check(&wide, run(99 * 99 + 1)).unwrap_err();
+    assert!(error.to_string().ends_with("not expected here"), "{error}");
+    let limits = [(0, 2), (1, 3), (2, 4), (3, 3), (4, 5)];
+    for outer in limits {
+        for inner in limits {
+            let schema = nested(outer, inner);
+            for count in 0..27 {
+                let fits = |groups| (groups * inner.0..=groups * inner.1).contains(&count);
+                let (is_valid, checked) =
+                    ((outer.0..=outer.1).any(fits), check(&schema, run(count)));
+                assert_eq!(
+                    checked.is_ok(),
+                    is_valid,
+                    "{count} in {outer:?} of {inner:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_large_double_is_a_multiple_by_its_exact_value_or_by_its_shortest_digits() {
+    for (of, number, is_valid) in [
+        (1000, "1.234567890123457e18", true),
+        (1024, "9223372036854775808.0", true),
+        (1000, "1.2345678901234568e18", false),
+        (1000, "1234567890123457024", false),
+    ] {
+        let schema = parse(Json, &json!({ "multipleOf": of }).to_string());
+        assert_eq!(check(&schema, number).is_ok(), is_valid, "{number}");
+    }
+}
+
+#[test]
 fn malformed_xml_is_refused_even_where_the_schema_allows_anything() {
     let schema = xml_content("<sequence><element name='a'/></sequence>");
-    let good = "<b xmlns:p='u' p:c='&#9;' c=''>&amp;<![CDATA[&]]><?p?></b>";
+    let good = "<b xmlns:p='u' p:c='&#9;' c=''>&amp;&#x0fFFD;&#65533;<![CDATA[&]]><?p?></b>";
     assert_eq!(
         check(&schema, format!("<r><a>{good}</a></r><!---->")),
         Ok(())
@@ -227,6 +272,8 @@ fn malformed_xml_is_refused_even_where_the_schema_allows_anything() {
         "<?p&?>",
         "&nbsp;",
         "&#0;",
+        "&#xD800;",
+        "<b c='&#1114112;'/>",
         "</a></r><r><a>",
     ] {
         let error = check(&schema, format!("<r><a>{content}</a></r>")).expect_err(content);

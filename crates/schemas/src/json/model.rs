@@ -179,8 +179,11 @@ fn exact_integer(number: &Number) -> Option<i128> {
 }
 
 pub(super) fn is_multiple(number: &Number, of: &Number) -> bool {
-    if let (Some(number), Some(of)) = (exact_integer(number), exact_integer(of)) {
-        return number.checked_rem(of) == Some(0);
+    if let (Some(exact), Some(of)) = (exact_integer(number), exact_integer(of)) {
+        let is_divisible = |integer: i128| integer.checked_rem(of) == Some(0);
+        // A large double is written by its shortest digits: 1.234567890123457e18 ends in 000, and its exact value in 024.
+        let shortest = || number.as_f64()?.to_string().parse().ok();
+        return is_divisible(exact) || (number.is_f64() && shortest().is_some_and(is_divisible));
     }
     let quotient = number.as_f64().unwrap_or(f64::NAN) / of.as_f64().unwrap_or(f64::NAN);
     // 19.99 is a multiple of 0.01, although neither is exactly a double.

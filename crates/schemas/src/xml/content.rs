@@ -90,7 +90,12 @@ impl<'a> Walk<'a> {
             self.next.may_end |= self.leave(position.clone())?;
         }
         self.next.moves.sort_unstable();
-        self.next.moves.dedup();
+        // Nested groups with limits can count the same elements in many ways. Without dropping the ways that leave less
+        // room, a few dozen elements would have thousands of positions.
+        let (schema, is_named) = (self.schema, self.name_hash.is_some());
+        self.next.moves.dedup_by(|later, kept| {
+            later == kept || (is_named && later.0 == kept.0 && covers(schema, &kept.1, &later.1))
+        });
         Ok(self.next)
     }
 
@@ -201,6 +206,19 @@ impl Todo {
             Self::Repeat(..) | Self::Sequence(..) => size_of::<Self>(),
         }
     }
+}
+
+/// Whether `position` allows all that `other` does, because it differs only in lower counts that have reached their minimum.
+fn covers(schema: &Schema, position: &Position, other: &Position) -> bool {
+    position.len() == other.len()
+        && position.iter().zip(other).all(|pair| match pair {
+            (Todo::Repeat(id, count), Todo::Repeat(other_id, other_count))
+                if count < other_count =>
+            {
+                id == other_id && *count >= schema.particles[*id].min
+            }
+            (todo, other) => todo == other,
+        })
 }
 
 fn parts_of(schema: &Schema, id: ParticleId) -> &[ParticleId] {

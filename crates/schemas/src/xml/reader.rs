@@ -275,7 +275,11 @@ fn unescape(text: &str, is_attribute: bool) -> Result<Cow<'_, str>> {
         }
         let mut stream = Stream::from(references);
         match stream.consume_reference() {
-            Ok(Reference::Char(character)) => out.push(character),
+            Ok(Reference::Char(character))
+                if !is_substitute(character, &references[..stream.pos()]) =>
+            {
+                out.push(character);
+            }
             _ => {
                 return Err(malformed(
                     "a reference is malformed or names an unknown entity",
@@ -284,6 +288,14 @@ fn unescape(text: &str, is_attribute: bool) -> Result<Cow<'_, str>> {
         }
         rest = &references[stream.pos()..];
     }
+}
+
+/// The tokenizer reads a reference to a number that is not a character, such as `&#xD800;`, as U+FFFD.
+fn is_substitute(character: char, reference: &str) -> bool {
+    let digits = reference.trim_start_matches(['&', '#', 'x', '0']);
+    character == char::REPLACEMENT_CHARACTER
+        && !digits.eq_ignore_ascii_case("fffd;")
+        && digits != "65533;"
 }
 
 fn with_line_feeds(text: &str) -> Cow<'_, str> {
