@@ -192,6 +192,7 @@ impl Produce<'_> {
             self.verdicts
                 .get_or_insert_default()
                 .take(place, &partition)
+                .inspect_err(|why| verdicts::hold_back_successors(&partition, &records, why))
                 .map_err(|why| failure::of_unvalidated(&partition, why))?;
         }
         let is_zstd_allowed = self.ctx.version() >= FIRST_VERSION_WITH_ZSTD;

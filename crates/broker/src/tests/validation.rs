@@ -81,6 +81,31 @@ async fn a_batch_that_is_not_checked_in_time_is_neither_appended_nor_called_inva
 }
 
 #[tokio::test]
+async fn a_new_producers_second_batch_does_not_overtake_a_first_that_is_retried() {
+    let broker = validating(&json!({})).await;
+    let client = broker.client().await;
+    let large = format!("{PREFIX}\"{}\"", "a".repeat(300_000));
+    let first = sequenced(7, 0, 0, &[&large]);
+    let second = sequenced(7, 0, 1, &[&format!("{PREFIX}1")]);
+    // A change of the topic's validation while the batch waits ends in a retriable error, as a timeout does.
+    let request = client.produce_request("t", 0, 1, Some(first.clone()));
+    let mut reply = broker.dispatch(frame_of(&request, 13), None);
+    broker
+        .set_topic_config("t", "confluent.key.schema.validation", "true")
+        .await;
+    while let Reply::Deferred(rest) = reply {
+        reply = rest.await;
+    }
+    for (records, code) in [
+        (second.clone(), ErrorCode::OutOfOrderSequenceNumber),
+        (first, ErrorCode::None),
+        (second, ErrorCode::None),
+    ] {
+        assert_code(client.produce("t", records).await.error_code, code);
+    }
+}
+
+#[tokio::test]
 async fn only_the_last_header_that_names_a_schema_is_kept() {
     const NAME: &str = "__value_schema_id";
     let header =

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use net::server::Reply;
 use protocol::messages::produce::ProduceRequest;
+use protocol::records::Batch;
 use schemas::Budget;
 use security::acl::{Operation, ResourceKind};
+use types::ProducerIdAndEpoch;
 
 use super::naming::topic_ref;
 use crate::api::{Ctx, lookup};
@@ -31,6 +34,20 @@ impl Verdicts {
             _ if settings.validates_schemas() => Err(Unvalidated::NotLeader),
             _ => Ok(()),
         }
+    }
+}
+
+/// Keeps an idempotent producer's next batches from overtaking one that it will retry. A producer that the log does not
+/// know yet may begin with any sequence, after which the retry would be out of order.
+pub(super) fn hold_back_successors(partition: &Partition, records: &Bytes, why: &Unvalidated) {
+    if matches!(
+        why,
+        Unvalidated::TimedOut | Unvalidated::Unanswered | Unvalidated::NotLeader
+    ) && let Ok(Batch { header, .. }) = Batch::parse(records)
+        && header.has_producer()
+    {
+        let producer = ProducerIdAndEpoch::new(header.producer_id.0, header.producer_epoch.0);
+        partition.on_unverified(producer, header.base_sequence);
     }
 }
 
