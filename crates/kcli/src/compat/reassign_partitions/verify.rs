@@ -133,14 +133,11 @@ async fn clear_throttles(admin: &Admin, plan: &ReassignmentPlan) -> Result {
         plural(topics.len()),
         joined(&topics)
     ))?;
+    // A topic that was deleted meanwhile must not leave the others throttled.
+    let (changes, mut outcome) = (deletions([LEADERS, FOLLOWERS]), Ok(()));
     for topic in topics {
-        admin
-            .alter_configs(
-                &throttle::of_topic(topic),
-                &deletions([LEADERS, FOLLOWERS]),
-                false,
-            )
-            .await?;
+        let topic = throttle::of_topic(topic);
+        outcome = outcome.and(admin.alter_configs(&topic, &changes, false).await);
     }
-    Ok(())
+    Ok(outcome?)
 }
