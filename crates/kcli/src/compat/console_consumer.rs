@@ -229,12 +229,21 @@ impl Options {
 
 /// Kafka's pattern matches whole names. Before 4.0 a comma in it separated alternatives; no topic name has one.
 fn whole_name_pattern(pattern: &str) -> String {
-    if pattern.contains(['{', '[']) {
-        // The comma may be part of a repetition or of a class.
-        format!("^(?:{pattern})$")
-    } else {
-        format!("^(?:{})$", pattern.replace(',', "|").replace(' ', ""))
+    // A comma within a repetition or a class keeps its meaning.
+    let (mut alternatives, mut depth) = (String::new(), 0_usize);
+    for character in pattern.chars() {
+        match character {
+            '{' | '[' => depth += 1,
+            '}' | ']' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        match (character, depth) {
+            (',', 0) => alternatives.push('|'),
+            (' ', 0) => {}
+            _ => alternatives.push(character),
+        }
     }
+    format!("^(?:{alternatives})$")
 }
 
 /// kcli's word for Kafka's.
@@ -268,6 +277,9 @@ mod tests {
             ),
             words("--bootstrap-server a:1 --include x|y.*")
         );
-        assert_eq!(whole_name_pattern("x{1,2}"), "^(?:x{1,2})$");
+        assert_eq!(
+            whole_name_pattern("x{1,2}, [,-.],y"),
+            "^(?:x{1,2}|[,-.]|y)$"
+        );
     }
 }
