@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 use crate::Format::{Avro, Json, Protobuf};
 use crate::json_text::rounded_as_by_0_2;
 use crate::testing::{check, dependency, evolutions, parse, refusal};
-use crate::{Budget, Schema};
+use crate::{Budget, Schema, protobuf_element_count};
 
 /// The canonical text, which has to be its own canonical text.
 fn stored(format: crate::Format, text: &str, is_normalised: bool) -> String {
@@ -84,6 +84,21 @@ fn an_id_beside_a_ref_does_not_change_its_base_up_to_draft_7() {
 }
 
 #[test]
+fn schemas_that_0_2_0_accepted_are_still_parsed() {
+    // A bundled document whose root refers to a definition with the document's own name.
+    let bundled = r##"{"$ref":"#/definitions/a","definitions":{"a":
+        {"$id":"a.json","$ref":"#/definitions/a","definitions":{"a":{"type":"string"}}}}}"##;
+    let takes = ["1", "\"a\""].map(|value| check(&parse(Json, bundled), value).is_ok());
+    assert_eq!(takes, [false, true]);
+    for text in [
+        "package confluent; import 'confluent/meta.proto'; message Rule {}",
+        "message M { extensions 3, 5 to 7 [verification = UNVERIFIED]; }",
+    ] {
+        stored(Protobuf, text, false);
+    }
+}
+
+#[test]
 fn a_ref_to_a_meta_schema_requires_a_schema() {
     for (target, valid, invalid) in [
         (
@@ -157,6 +172,16 @@ service S {
 }
 
 #[test]
+fn options_count_once_for_each_extension_range() {
+    let count = |ranges: &str| {
+        let options = ["a = { b: [1]; }"; 100].join(",");
+        protobuf_element_count(&format!("message M {{ extensions {ranges} [{options}]; }}"))
+    };
+    assert!(count("1 to 9") < 500);
+    assert!(count("1, 3, 5, 7 to 9") >= 4 * count("1 to 9"));
+}
+
+#[test]
 fn malformed_options_are_refused_in_plain_words() {
     for (text, reason) in [
         (
@@ -164,6 +189,7 @@ fn malformed_options_are_refused_in_plain_words() {
             "schema:2:1: expected ';'",
         ),
         ("option (a = 1;", "expected"),
+        ("option java package = 'a';", "expected"),
         ("option (a) = { b: 1 ];", "expected"),
         ("option java_package = 1;", "schema:1:"),
         ("edition = '2022';", "edition 2022 is not supported"),

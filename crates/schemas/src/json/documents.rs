@@ -127,9 +127,11 @@ impl<'v> Documents<'v> {
         };
         // A reference's name is the text of the `$ref`, whatever `$id` stands around it.
         let by_name = || within(name).filter(|_| !name.is_empty());
-        // Schemas in use rely on an `$id` that should be ignored, so it still counts where nothing else is found.
+        // Schemas in use rely on an `$id` that should be ignored, so it still counts where nothing else is found, or
+        // only the object itself.
         let outer = self.outer_scope_of.get(&std::ptr::from_ref(from));
         let found = outer.and_then(|outer| within(&join(&self.scopes[*outer].address, name)));
+        let found = found.filter(|target| !std::ptr::eq(*target, from));
         let found = found.or_else(|| within(&address)).or_else(by_name);
         // Data is no schema.
         let found = found

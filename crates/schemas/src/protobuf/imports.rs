@@ -80,11 +80,12 @@ fn meta() -> String {
     let extensions = extensions.map(|(of, name)| {
         format!("extend google.protobuf.{of}Options {{ Meta {name}_meta = 1088; }}")
     });
+    // `Rule` is nested, because a stored schema may define `confluent.Rule` itself.
     format!(
         "import 'google/protobuf/descriptor.proto'; \
          message Meta {{ string doc = 1; map<string, string> params = 2; repeated string tags = 3; \
-         repeated Rule rules = 4; }} \
-         message Rule {{ string name = 1; string doc = 2; string expr = 3; string sql = 4; }} {}",
+         repeated Rule rules = 4; \
+         message Rule {{ string name = 1; string doc = 2; string expr = 3; string sql = 4; }} }} {}",
         extensions.join(" ")
     )
 }

@@ -58,7 +58,28 @@ pub fn protobuf_element_count(text: &str) -> usize {
         "<" => 2,
         _ => 0,
     };
-    tokens(text).map(|token| weight(token.text)).sum()
+    let written: usize = tokens(text).map(|token| weight(token.text)).sum();
+    written.saturating_add(copied_token_count(text))
+}
+
+/// The parser copies the options of an `extensions` statement to each of its ranges. Returns the tokens in the further
+/// copies; a long token counts as several.
+fn copied_token_count(text: &str) -> usize {
+    let (mut count, mut depth, mut copies) = (0_usize, 0_usize, None);
+    for token in tokens(text) {
+        match (token.text, depth) {
+            ("[", _) => depth += 1,
+            ("]", _) => depth = depth.saturating_sub(1),
+            ("extensions", 0) => copies = Some(0_usize),
+            (",", 0) => copies = copies.map(|copies| copies + 1),
+            (";", 0) => copies = None,
+            _ => {}
+        }
+        if let Some(copies) = copies.filter(|_| depth > 0) {
+            count = count.saturating_add(copies.saturating_mul(1 + token.text.len() / 64));
+        }
+    }
+    count
 }
 
 /// Stops at malformed or too deeply nested bytes, where the decoder fails as well.

@@ -298,7 +298,13 @@ impl Printer<'_> {
         let options =
             written.map(|written| [&written.compiled[..], &written.undeclared[..]].concat());
         let options = bracketed(&options.unwrap_or_default());
-        self.line(&format!("extensions {}{options};", numbers(range)));
+        let numbers = if options.is_empty() {
+            numbers(range)
+        } else {
+            // protox accepts no options after a single number.
+            format!("{} to {}", range.start(), range.end())
+        };
+        self.line(&format!("extensions {numbers}{options};"));
     }
 
     fn reserved_names<'n>(&mut self, names: impl Iterator<Item = &'n str>) {

@@ -170,10 +170,11 @@ impl<'t> Rewriter<'t> {
         else {
             return first;
         };
-        let name: String = (first..equals).map(|at| self.text(at)).collect();
-        if File::from_source("option", &format!("option {name} = 0;")).is_err() {
+        let parts: Vec<_> = (first..equals).map(|at| self.text(at)).collect();
+        if File::from_source("option", &format!("option {} = 0;", parts.join(" "))).is_err() {
             return first;
         }
+        let name = parts.concat();
         let written = format!("{name} = {}", spaced(&self.tokens[equals + 1..end]));
         if !PARSED_OPTIONS.contains(&name.as_str()) {
             let placeholder = self.placeholder(written);
