@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::references::parse_stored;
 use super::request::{Request, Routed, invalid_schema};
+use crate::Reply;
 use crate::content::Content;
 use crate::state::Version;
 
@@ -12,6 +13,8 @@ use crate::state::Version;
 pub(super) struct Candidate {
     pub(super) content: Content,
     pub(super) schema: Schema,
+    /// Why it cannot become a new version, although it may be a stored or an imported one.
+    pub(super) refusal: Option<Reply>,
 }
 
 /// Why the subject's level does not let it follow these versions, which are oldest first. Empty if it does.

@@ -8,7 +8,7 @@ use schemas::{Dependency, Format, Schema, json_text, protobuf_element_count};
 use super::request::{Request, Routed, invalid_schema};
 use crate::content::Content;
 use crate::state::{Place, State, Version};
-use crate::subject;
+use crate::{Reply, subject};
 
 /// References of references.
 const DEPTH_MAX: usize = 50;
@@ -22,38 +22,79 @@ const BYTES_PER_VALUE: usize = 8;
 const JSON_VALUES_MAX: usize = 150_000;
 const PROTOBUF_ELEMENTS_MAX: usize = 40_000;
 
-/// Refuses a new schema that would take too much memory to parse. Stored schemas are not checked. XML has its limit in the
-/// parser.
-pub(super) fn check_complexity(state: &State, content: &Content, context: &str) -> Routed<()> {
-    let dependencies = dependencies(state, content, context)?;
-    let texts = || {
-        dependencies
-            .iter()
-            .map(|other| &*other.text)
-            .chain([&*content.schema])
-    };
-    let (count, most, what): (usize, _, _) = match Format::named(content.type_name()) {
-        Some(Format::Avro | Format::Json) => {
-            let most = FREE_VALUES + texts().map(str::len).sum::<usize>() / BYTES_PER_VALUE;
-            (
+/// What the memory for parsing a schema with its references depends on. XML has its limit in the parser.
+struct Complexity {
+    count: usize,
+    most: usize,
+    unit: &'static str,
+    size_bytes: usize,
+}
+
+impl Complexity {
+    fn of(state: &State, content: &Content, context: &str) -> Routed<Self> {
+        let dependencies = dependencies(state, content, context)?;
+        let texts = || {
+            dependencies
+                .iter()
+                .map(|other| &*other.text)
+                .chain([&*content.schema])
+        };
+        let size_bytes = texts().map(str::len).sum();
+        let (count, most, unit) = match Format::named(content.type_name()) {
+            Some(Format::Avro | Format::Json) => (
                 texts().map(json_text::value_count).sum(),
-                most.min(JSON_VALUES_MAX),
+                JSON_VALUES_MAX.min(FREE_VALUES + size_bytes / BYTES_PER_VALUE),
                 "JSON values",
-            )
-        }
-        Some(Format::Protobuf) => (
-            texts().map(protobuf_element_count).sum(),
-            PROTOBUF_ELEMENTS_MAX,
-            "declarations and options",
-        ),
-        Some(Format::Xml) | None => return Ok(()),
-    };
-    if count > most {
-        return Err(invalid_schema(format_args!(
-            "it has {count} {what} with its references, and the limit for its size is {most}"
-        )));
+            ),
+            Some(Format::Protobuf) => (
+                texts().map(protobuf_element_count).sum(),
+                PROTOBUF_ELEMENTS_MAX,
+                "declarations and options",
+            ),
+            Some(Format::Xml) | None => (0, 0, ""),
+        };
+        Ok(Self {
+            count,
+            most,
+            unit,
+            size_bytes,
+        })
     }
-    Ok(())
+}
+
+/// Refuses a schema that would take too much memory to parse. A stored version may be above the limits, and serializers
+/// must still find it. So for a schema that could be one of the subject's versions, the refusal is returned as `Ok(Some(_))`.
+pub(super) fn check_complexity(
+    request: &mut Request<'_>,
+    subject: &str,
+    content: &Content,
+) -> Routed<Option<Reply>> {
+    let (state, context) = (request.state, subject::split(subject).0);
+    let Complexity {
+        count, most, unit, ..
+    } = Complexity::of(state, content, context)?;
+    if count <= most {
+        return Ok(None);
+    }
+    let refusal = invalid_schema(format_args!(
+        "it has {count} {unit} with its references, and the limit for its size is {most}"
+    ));
+    for version in state.versions(subject).rev() {
+        let stored = &version.stored.content;
+        if stored.schema_type == content.schema_type
+            && request.may_read(version)
+            && let Ok(stored) = Complexity::of(state, stored, context)
+        {
+            // The original file may have some elements that the stored text omits.
+            if count <= stored.count + stored.count / 4 {
+                return Ok(Some(refusal));
+            }
+            if request.budget.spend(stored.size_bytes / 4).is_err() {
+                break;
+            }
+        }
+    }
+    Err(refusal)
 }
 
 /// Parses the schema of a subject in this context, at the request's expense.

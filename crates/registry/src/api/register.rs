@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use schemas::{Format, Schema, json_text};
+use schemas::{Format, json_text};
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::json;
@@ -93,8 +93,8 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
             is_normalised: normalises(request, &subject, false),
             needs_exact_numbers: false,
         };
-        match check_patterns(&candidate.schema) {
-            Err(refusal) if existing(request, &subject, &candidate, search).is_none() => {
+        match candidate.refusal.clone() {
+            Some(refusal) if existing(request, &subject, &candidate, search).is_none() => {
                 request.warnings.clear();
                 Err(refusal)
             }
@@ -102,14 +102,13 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
         }
     });
     let reasons = match prepared {
-        Ok(Candidate { content, schema }) => {
-            let content = inherit(request, &subject, content);
-            compatibility::reasons(
-                request,
-                &subject,
-                &Candidate { content, schema },
-                earlier.into_iter(),
-            )?
+        Ok(candidate) => {
+            let content = inherit(request, &subject, candidate.content);
+            let candidate = Candidate {
+                content,
+                ..candidate
+            };
+            compatibility::reasons(request, &subject, &candidate, earlier.into_iter())?
         }
         Err(refusal) if is_verbose && refusal.status == 422 => vec![refusal.message().to_owned()],
         Err(refusal) => return Err(refusal),
@@ -167,7 +166,6 @@ pub(super) fn under(
     if let Some(version) = existing(request, subject, &candidate, search).filter(is_meant) {
         return Ok(version.clone());
     }
-    let Candidate { content, schema } = candidate;
     request.require(Operation::Write, subject)?;
     request.require_writable(subject)?;
     let next = request
@@ -181,7 +179,7 @@ pub(super) fn under(
             // Ids are shared by all subjects, and an import may take any.
             request.require(Operation::AlterConfigs, "")?;
             let number = number.filter(|it| *it > 0).unwrap_or(next);
-            import(request, subject, number, id, content)
+            import(request, subject, number, id, candidate.content)
         }
         (Mode::Import, None) => Err(not_permitted(
             subject,
@@ -192,25 +190,29 @@ pub(super) fn under(
             "its version is not one more than the previous version",
         )),
         (_, None) => {
-            check_patterns(&schema)?;
-            let mut content = inherit(request, subject, content);
+            if let Some(refusal) = candidate.refusal {
+                return Err(refusal);
+            }
+            let mut content = inherit(request, subject, candidate.content);
             if number.is_some() || content.property(VERSION_PROPERTY).is_some() {
                 let properties = &mut content.metadata.get_or_insert_default().properties;
                 properties.insert(VERSION_PROPERTY.to_owned(), next.to_string());
             }
-            evolve(request, subject, next, Candidate { content, schema })
+            evolve(
+                request,
+                subject,
+                next,
+                Candidate {
+                    content,
+                    ..candidate
+                },
+            )
         }
     }
 }
 
 fn normalises(request: &Request<'_>, subject: &str, is_asked_for: bool) -> bool {
     is_asked_for || request.state.config_of(subject).normalize == Some(true)
-}
-
-/// Rejects a new version with a malformed pattern. Stored and imported versions may have one.
-fn check_patterns(schema: &Schema) -> Routed<()> {
-    let error = schema.patterns().and_then(|report| report.error.as_ref());
-    error.map_or(Ok(()), |error| Err(invalid_schema(error)))
 }
 
 /// Parses the schema, and returns it in the form in which it is stored.
@@ -253,7 +255,7 @@ fn prepare(
                 )),
             })?;
     }
-    references::check_complexity(state, &content, context)?;
+    let too_complex = references::check_complexity(request, subject, &content)?;
     let schema = references::parse(request, &content, context)?;
     let warnings = schema
         .patterns()
@@ -267,7 +269,13 @@ fn prepare(
             content.references.sort();
         }
     }
-    Ok(Candidate { content, schema })
+    let malformed = schema.patterns().and_then(|report| report.error.as_ref());
+    let refusal = too_complex.or_else(|| malformed.map(invalid_schema));
+    Ok(Candidate {
+        content,
+        schema,
+        refusal,
+    })
 }
 
 /// With the metadata and rules that the subject's latest version and its settings give it.

@@ -227,6 +227,24 @@ fn rights_and_limits_are_checked_before_a_tree_is_built() {
 }
 
 #[test]
+fn a_stored_schema_above_the_limits_is_found_but_gets_no_successor_like_it() {
+    let dense = |count: usize| json!({ "schemaType": "JSON", "schema": json!({ "default": vec![0; count] }).to_string() });
+    let mut bench = Bench::default();
+    let mut value = dense(20_000);
+    (value["subject"], value["version"], value["id"]) = (json!("s"), json!(1), json!(7));
+    bench.append_json(r#"{"keytype":"SCHEMA","subject":"s","version":1}"#, value);
+    assert_eq!(bench.ask("POST /subjects/s", dense(20_000))["id"], 7);
+    assert_eq!(bench.register("s", dense(20_000)), 7);
+    let check = "POST /compatibility/subjects/s/versions";
+    assert_eq!(bench.ask(check, dense(20_000))["is_compatible"], true);
+    assert_eq!(bench.ask(check, dense(20_001)), 42201);
+    assert_eq!(bench.register("s", dense(20_001)), 42201);
+    assert_eq!(bench.register("t", dense(20_000)), 42201);
+    // A lookup does not parse a schema that is much larger than the stored ones.
+    assert_eq!(bench.ask("POST /subjects/s", dense(30_000)), 42201);
+}
+
+#[test]
 fn a_principal_fills_only_its_own_quota() {
     let (mut bench, small) = (Bench::default(), avro("a").to_string());
     assert_eq!(
