@@ -10,7 +10,7 @@
 //!
 //! Users write the schemas, and brokers run them. So no schema makes this crate open a file or a connection, recursion
 //! has a limit, and all work is paid from a [`Budget`] (docs/adr/0020-schemas-live-in-the-broker.md). Checking or
-//! converting a record takes at most 16 times its size plus 1 MiB of memory.
+//! converting a record takes at most 16 times its size plus 1 MiB of memory; decoding a small one may take 33 MiB.
 
 mod avro;
 mod budget;

@@ -7,6 +7,8 @@ use crate::{Error, Result};
 
 /// The part of the 1 MiB that is left for allocations that are too small to count.
 const UNCOUNTED_BYTES: usize = 64 << 10;
+/// A smaller record may take as much memory to decode as one of this size.
+pub(crate) const DECODED_RECORD_BYTES_MIN: usize = 2 << 20;
 const EXCEEDED: &str = "it needs more memory than 16 times its size plus 1 MiB";
 
 /// The memory that the work on one record may still take. Memory is taken from it before it is allocated.
@@ -60,6 +62,12 @@ impl<'a> BoundedOutput<'a> {
     pub(crate) const fn new(bytes: &'a mut Vec<u8>, record_bytes: usize) -> Self {
         let memory = MemoryAllowance::for_record(record_bytes);
         Self { bytes, memory }
+    }
+
+    /// For the JSON of a stored record, which a consumer cannot get past if it is refused. Ordinary records exceed 16
+    /// times their size: an unset field takes at most one byte, and its JSON has the field's name.
+    pub(crate) fn for_decoding(json: &'a mut Vec<u8>, record_bytes: usize) -> Self {
+        Self::new(json, record_bytes.max(DECODED_RECORD_BYTES_MIN))
     }
 
     pub(crate) fn as_slice(&self) -> &[u8] {

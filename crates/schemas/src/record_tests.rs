@@ -11,6 +11,7 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use crate::Format::{Avro, Json, Protobuf, Xml};
+use crate::memory::DECODED_RECORD_BYTES_MIN;
 use crate::testing::{check, decode, encode, parse};
 use crate::{Budget, Error, Format, Schema};
 
@@ -156,11 +157,22 @@ fn a_conversion_that_would_exceed_the_memory_limit_is_refused() {
     );
     let json = array_of("{}", 2000);
     is_refused(within_memory_limit(json.len(), || encode(&avro, &json)).unwrap_err());
-    let bytes = [&b"\xa0\x1f"[..], &b"\x02\0".repeat(2000), b"\0"].concat();
-    is_refused(within_memory_limit(bytes.len(), || decode(&avro, &bytes)).unwrap_err());
     let protobuf = proto3(&format!("repeated M a = 1; int32 {} = 2;", &name[..400]));
-    let bytes = [&b"\0"[..], &b"\x0a\0".repeat(5000)].concat();
-    is_refused(within_memory_limit(bytes.len(), || decode(&protobuf, &bytes)).unwrap_err());
+    let avro_items = |count: &[u8], items| [count, &b"\x02\0".repeat(items), b"\0"].concat();
+    let protobuf_items = |items| [&b"\0"[..], &b"\x0a\0".repeat(items)].concat();
+    // Unset fields make ordinary records grow by more than 16 times, so a few megabytes of JSON are allowed.
+    for (schema, ordinary, excessive) in [
+        (
+            avro,
+            avro_items(b"\xa0\x1f", 2000),
+            avro_items(b"\xc0\xb8\x02", 20_000),
+        ),
+        (protobuf, protobuf_items(5000), protobuf_items(100_000)),
+    ] {
+        assert!(decode(&schema, ordinary).unwrap().len() > 2_000_000);
+        let decoded = within_memory_limit(DECODED_RECORD_BYTES_MIN, || decode(&schema, &excessive));
+        is_refused(decoded.map(drop).unwrap_err());
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub(crate) fn decode(
     json: &mut Vec<u8>,
     budget: &mut Budget,
 ) -> Result<()> {
-    let json = BoundedOutput::new(json, bytes.len());
+    let json = BoundedOutput::for_decoding(json, bytes.len());
     Reader::read_record(schema, bytes, Some(json), budget)
 }
 

@@ -30,7 +30,7 @@ pub(super) fn to_json(
     };
     let mut printer = Printer {
         record,
-        json: BoundedOutput::new(json, record.len()),
+        json: BoundedOutput::for_decoding(json, record.len()),
         budget,
     };
     printer.message(of, &[whole], 0)?;
