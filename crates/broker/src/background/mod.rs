@@ -8,6 +8,7 @@
 //!  registry       1, started when needed                 calls of the schema registry, on the leader of `_schemas`
 //!  validator      up to 2, when needed                   large batches of topics with schema validation
 //!  validator-slow 1, started when needed                 batches that take long to validate
+//!  compressor     up to 8, when needed                   produced batches of topics with a custom compression level
 //!  telemetry      1, started when needed                 reading the metrics that clients push
 //!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
 //!  cleaner        log.cleaner.threads                    compaction

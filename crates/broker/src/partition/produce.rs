@@ -9,7 +9,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::records::{Batch, Invalid, Validated, patched_prefix, validate_for_append};
+use protocol::records::{
+    Batch, CompressionLevels, Invalid, Validated, patched_prefix, validate_for_append,
+};
 use replication::Role;
 use storage::{AppendError, Origin, ValidatedBatch};
 use types::{LeaderEpoch, Offset, TimestampMs};
@@ -84,7 +86,10 @@ impl Partition {
         is_zstd_allowed: bool,
         now_ms: TimestampMs,
     ) -> Result<Appended, AppendFailure> {
-        let rules = self.settings.load().rules(is_zstd_allowed, now_ms);
+        let mut rules = self.settings.load().rules(is_zstd_allowed, now_ms);
+        // This thread serves other clients too, and a follower gets here before it rejects the batch. Custom levels are
+        // for the compressor threads.
+        rules.compression_levels = CompressionLevels::DEFAULT;
         self.append_validated(ticket, validate_for_append(records, &rules), needs_all)
     }
 

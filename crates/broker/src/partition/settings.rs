@@ -117,16 +117,25 @@ fn rules(config: &TopicConfig, checks_compressed: bool) -> Rules {
             CompressionType::Lz4 => TopicCompression::Fixed(Compression::Lz4),
             CompressionType::Zstd => TopicCompression::Fixed(Compression::Zstd),
         },
-        compression_levels: match config.compression_type {
-            CompressionType::Producer => CompressionLevels::DEFAULT,
-            _ => compression_levels(config),
-        },
+        compression_levels: forced_codec_level(config),
         is_zstd_allowed: true,
         checks_compressed,
         record_bytes_max: usize::try_from(config.max_decompressed_message_bytes).unwrap_or(0),
         decompressed_bytes_max: DECOMPRESSED_BYTES_MAX,
         now_ms: 0,
     }
+}
+
+/// The level of the codec that the topic forces. The levels of other codecs do not concern produced batches.
+fn forced_codec_level(config: &TopicConfig) -> CompressionLevels {
+    let mut levels = CompressionLevels::DEFAULT;
+    match config.compression_type {
+        CompressionType::Gzip => levels.gzip = config.compression_gzip_level,
+        CompressionType::Lz4 => levels.lz4 = config.compression_lz4_level,
+        CompressionType::Zstd => levels.zstd = config.compression_zstd_level,
+        CompressionType::Producer | CompressionType::Uncompressed | CompressionType::Snappy => {}
+    }
+    levels
 }
 
 fn compression_levels(config: &TopicConfig) -> CompressionLevels {

@@ -86,6 +86,36 @@ async fn a_forced_codec_compresses_at_the_level_of_the_topic() {
 }
 
 #[tokio::test]
+async fn batches_that_grow_are_not_all_held_in_memory_at_a_custom_level() {
+    let broker = TestBroker::start().await;
+    broker.create_topic("t", 1).await;
+    // This level hardly compresses, so the size of a stored batch shows which level it got.
+    for (key, value) in [
+        ("compression.type", "zstd"),
+        ("compression.zstd.level", "-131072"),
+    ] {
+        broker.set_topic_config("t", key, value).await;
+    }
+    let client = broker.client().await;
+    let numbers: Vec<_> = (0..1000).map(|i| i.to_string()).collect();
+    let records = compressed(Compression::Lz4, &[&numbers.join(" ").repeat(230)]);
+    let mut request = client.produce_request("t", 0, -1, Some(records));
+    let partitions = &mut request.topic_data[0].partition_data;
+    *partitions = vec![partitions[0].clone(); 24];
+    let response = client.call(&request, 13).await;
+    for (offset, answer) in (0..).zip(&response.responses[0].partition_responses) {
+        assert_eq!((answer.error_code, answer.base_offset), (0, offset));
+    }
+    let partition = broker.state.partitions.get_by_name("t", 0);
+    let reader = partition.expect("a replica").log().lock().reader();
+    let sizes = [0, 23].map(|offset| {
+        let read = reader.read(offset, 1, 24, true);
+        read.expect("readable").bytes.len()
+    });
+    assert!(sizes[0] > 800_000 && sizes[1] < 80_000, "{sizes:?}");
+}
+
+#[tokio::test]
 async fn one_replica_is_enough_for_a_minimum_of_two() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;

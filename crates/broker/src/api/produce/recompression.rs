@@ -15,10 +15,15 @@ use super::naming::topic_ref;
 use crate::api::{Ctx, lookup};
 use crate::partition::Partition;
 
+/// How much larger than they arrived a request's batches may become while they wait for each other. A hundred bytes
+/// can grow to a megabyte, so the batches beyond this limit are left to be compressed one by one when they are appended.
+const GROWTH_BYTES_MAX: usize = 16 << 20;
+
 /// The positions of a topic in the request and of a partition in that topic.
 type Position = (usize, usize);
 
-/// The batches as they have to be stored. Those that are missing are validated when they are appended.
+/// The batches as they have to be stored. Those that are missing are validated when they are appended, at the
+/// default level.
 pub(super) type RecompressedBatches = BTreeMap<Position, Result<Validated, Invalid>>;
 
 /// Calls `resume` with the request's recompressed batches; at once if it has none to recompress.
@@ -35,8 +40,13 @@ pub(super) fn recompress(
     let state = Arc::clone(ctx.state);
     let recompressed = async move {
         let mut results = RecompressedBatches::new();
+        let mut growth_bytes = 0;
         // One job for each batch, so that other connections take turns with a large request.
         for (position, partition, records) in batches {
+            if growth_bytes > GROWTH_BYTES_MAX {
+                break;
+            }
+            let sent_bytes = records.len();
             let rules = partition
                 .settings()
                 .rules(is_zstd_allowed, state.clock.wall_ms());
@@ -46,6 +56,9 @@ pub(super) fn recompress(
             if let Ok(job) = job
                 && let Ok(result) = job.await
             {
+                if let Ok(Validated { batch, .. }) = &result {
+                    growth_bytes += batch.bytes.len().saturating_sub(sent_bytes);
+                }
                 results.insert(position, result);
             }
         }
