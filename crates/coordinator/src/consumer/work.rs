@@ -175,8 +175,10 @@ impl Work<'_, '_> {
         let age_ms = self.env.now.wall_ms.saturating_sub(last_ms);
         let age = u64::try_from(age_ms).map_or(MATCH_INTERVAL, Duration::from_millis);
         let key = TimerKey::group(self.id, TimerKind::Regex);
-        let wait = MATCH_INTERVAL.saturating_sub(age);
-        self.env.timers.arm(key, self.env.now.monotonic + wait);
+        let deadline = self.env.now.monotonic + MATCH_INTERVAL.saturating_sub(age);
+        // An earlier deadline stays, because it may be that of the next slice.
+        let armed = self.env.timers.deadline(&key).unwrap_or(deadline);
+        self.env.timers.arm(key, deadline.min(armed));
     }
 
     /// Sees to it that expressions are matched again in any case, `group.consumer.regex.refresh.interval.ms`

@@ -163,9 +163,8 @@ fn unicode_classes_are_accepted_and_costly_expressions_are_rejected() {
     assert_eq!(room.tell(&matching("b", r"(\pL{900}){900}")), "error 128");
 }
 
-#[test]
-fn an_expression_that_is_costly_to_match_is_resolved_in_slices() {
-    // The DFA needs a new, wide state for nearly every letter of these names.
+/// Has the topic `t`, and topics for which `.*a.{230}x` needs a new, wide DFA state at nearly every letter.
+fn room_with_costly_names() -> Room {
     let name = |seed: u32| -> String {
         let letter =
             |index: u32| ['a', 'b'][((seed * 999 + index).pow(2).count_ones() % 2) as usize];
@@ -173,6 +172,23 @@ fn an_expression_that_is_costly_to_match_is_resolved_in_slices() {
     };
     let mut room = Room::with(&[("t", 1)]);
     (0..60).for_each(|seed| room.create(&name(seed), 1));
+    room
+}
+
+#[test]
+fn a_new_topic_does_not_postpone_the_next_slice() {
+    let mut room = room_with_costly_names();
+    room.tell(&matching("a", "t"));
+    room.tell(&matching("b", "t|.*a.{230}x"));
+    assert_eq!(room.group().matched.len(), 1);
+    room.create("u", 1);
+    room.pass(1_000);
+    assert_eq!(room.group().matched.len(), 2);
+}
+
+#[test]
+fn an_expression_that_is_costly_to_match_is_resolved_in_slices() {
+    let mut room = room_with_costly_names();
     assert_eq!(room.tell(&join("a", &["t"])), "epoch 2 t:0");
     room.tell(&matching("b", "t|.*a.{230}x"));
     assert!(room.group().matched.is_empty());
