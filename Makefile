@@ -20,6 +20,9 @@ FROM ?=
 # For tests: two for each processor, see .config/nextest.toml.
 PLACES ?= $(shell expr 2 '*' $$(getconf _NPROCESSORS_ONLN))
 
+# `cargo xtask` with the features of the whole workspace, which --examples selects, so that it shares the tests' dependencies.
+XTASK = $(CARGO) build --quiet --locked --workspace --bin xtask --examples && "$${CARGO_TARGET_DIR:-target}/debug/xtask"
+
 # Incremental caches take more disk space than everything else in target/, and slow the first build down.
 export CARGO_INCREMENTAL ?= 0
 
@@ -71,14 +74,14 @@ sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SC
 
 .PHONY: mutants
 mutants: setup ## deliberate mistakes in the product, which the simulator has to find (crates/sim)
-	$(CARGO) xtask mutants
+	$(XTASK) mutants
 
 .PHONY: verify
 verify: setup ## everything that must hold besides the tests; writes nothing
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
-	$(CARGO) xtask codegen --check
-	$(CARGO) xtask tidy
+	$(XTASK) codegen --check
+	$(XTASK) tidy
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --document-private-items
 
 .PHONY: shellcheck
