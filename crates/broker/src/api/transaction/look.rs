@@ -7,7 +7,7 @@ use coordinator::by_topic;
 use coordinator::transaction::{Answer, Filter, Request};
 use futures_util::future::{Either, join_all, ready};
 use net::server::Reply;
-use patterns::{CompiledPattern, NamePredicate, PatternBudget, PatternSyntax};
+use patterns::{CompiledPattern, PatternBudget, PatternSyntax};
 use protocol::Str;
 use protocol::messages::describe_transactions::{
     self, DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData,
@@ -109,7 +109,7 @@ pub(crate) fn list(ctx: &Ctx<'_>, mut request: ListTransactionsRequest) -> Reply
     let matched = ctx
         .state
         .client_workers
-        .run_if_wanted(move |_| matching(listed?, &pattern).map_err(invalid));
+        .run_if_wanted(move |_| matching(listed?, &pattern, MATCH_STEPS).map_err(invalid));
     let busy = Err(ErrorCode::CoordinatorNotAvailable);
     ctx.respond_later(async move {
         match matched {
@@ -118,6 +118,9 @@ pub(crate) fn list(ctx: &Ctx<'_>, mut request: ListTransactionsRequest) -> Reply
         }
     })
 }
+
+/// About a second of a worker thread. A list of some hundred words needs far more than a request thread could spare.
+const MATCH_STEPS: usize = 20_000_000;
 
 type Listed = Result<Vec<list_transactions::TransactionState>, ErrorCode>;
 
@@ -142,14 +145,20 @@ fn listed(ctx: &Ctx<'_>, request: &ListTransactionsRequest) -> Listed {
 
 /// Keeps the transactions whose ids match. Runs on a worker thread, because there may be any number of them.
 fn matching(
-    mut states: Vec<list_transactions::TransactionState>,
+    states: Vec<list_transactions::TransactionState>,
     pattern: &str,
+    match_steps: usize,
 ) -> patterns::Result<Vec<list_transactions::TransactionState>> {
     let mut budget = PatternBudget::for_request();
     let pattern = CompiledPattern::compile(pattern, PatternSyntax::Re2, &mut budget)?;
-    let predicate = NamePredicate::new(&pattern);
-    states.retain(|state| predicate.matches(&state.transactional_id));
-    predicate.check().map(|()| states)
+    let (mut matcher, mut budget) = (pattern.matcher(), PatternBudget::new(match_steps));
+    let mut kept = Vec::new();
+    for state in states {
+        if matcher.is_match(&state.transactional_id, &mut budget)? {
+            kept.push(state);
+        }
+    }
+    Ok(kept)
 }
 
 #[cfg(test)]
@@ -161,7 +170,7 @@ mod tests {
             transactional_id: id.into(),
             ..list_transactions::TransactionState::default()
         };
-        matching(vec![state], pattern).map(|states| states.len())
+        matching(vec![state], pattern, 100_000).map(|states| states.len())
     }
 
     #[test]
@@ -169,6 +178,19 @@ mod tests {
         assert_eq!(count("año", "a.o"), Ok(1));
         assert_eq!(count("AÑO", r"(?i)año|\d"), Ok(1));
         assert_eq!(count("año-1", r"\p{L}+"), Ok(0));
+    }
+
+    #[test]
+    fn a_long_list_of_words_is_matched_against_many_ids() {
+        let word = |index: u64| format!("{:x}", index.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32);
+        let words: Vec<_> = (1..=300).map(word).collect();
+        let states = (1..=1000).map(|index| list_transactions::TransactionState {
+            transactional_id: format!("app-{}-tx", word(index)).as_str().into(),
+            ..list_transactions::TransactionState::default()
+        });
+        let pattern = format!(".*({}).*", words.join("|"));
+        let kept = matching(states.collect(), &pattern, MATCH_STEPS);
+        assert_eq!(kept.map(|states| states.len()), Ok(300));
     }
 
     #[test]
