@@ -34,7 +34,7 @@ pub(super) static KEYS: &[(&str, &str)] = &[
     ("delegation.token.secret.key", "Turns delegation tokens on. All nodes need the same value, long and random: with it, anyone could log in as the owner of any token."),
     ("delete.topic.enable", "Whether topics can be deleted."),
     ("fetch.max.bytes", "The most bytes a fetch response holds, whatever the client allows. A first batch that is larger still goes out."),
-    ("follower.replication.throttled.rate", "Bytes per second that this broker's throttled replicas copy while they catch up. Those in sync are never slowed. Set at run time, not read from the file."),
+    ("follower.replication.throttled.rate", "Bytes per second that this broker's throttled replicas copy while they catch up. Replicas in the ISR do not count towards it. Set at run time, not read from the file."),
     ("group.consumer.assignment.interval.ms", "The least time between two assignments of a consumer group, so that members that come together cause one."),
     ("group.consumer.assignors", "The server-side assignors that consumer groups may ask for. The first one is used for groups that ask for none."),
     ("group.consumer.heartbeat.interval.ms", "How often members of a consumer group report, if the group does not say otherwise."),
