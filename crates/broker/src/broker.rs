@@ -118,8 +118,9 @@ impl Broker {
         broker.stage.send_replace(Stage::ReadingMetadata);
         let mut observer = Observer::new(Arc::clone(&state), Arc::clone(&broker.pulse));
         observer.catch_up(epoch).await?;
-        listeners::apply_dynamic_security(&mut bound, &state).await;
         broker.open_logs(&observer).await?;
+        // The image, which has these configs, is published only when the logs are open.
+        listeners::apply_dynamic_security(&mut bound, &state).await;
         broker.start_observer(observer);
         broker.start_timers();
         broker.start_background()?;
