@@ -116,6 +116,10 @@ fn is_known(key: &str) -> bool {
 /// The first word of the name, if the name is no known key but the rest of it is: `CONF` in `CONF_NUM_PARTITIONS`.
 fn foreign_prefix(name: &str) -> Option<&str> {
     let (prefix, rest) = name.split_once('_')?;
+    // Bitnami's `TLS_SSL_CLIENT_AUTH` is about a listener named SSL.
+    if prefix == "TLS" && rest.ends_with("_CLIENT_AUTH") {
+        return None;
+    }
     let is_foreign = prefix == CONFLUENT || is_known(&key_of(rest));
     (is_foreign && !is_known(&key_of(name))).then_some(prefix)
 }
