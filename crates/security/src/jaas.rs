@@ -364,7 +364,7 @@ mod tests {
         assert_eq!(error("A {};\nA {};"), (2, JaasError::RepeatedSection));
         assert_eq!(
             error("A { M required\n# user_a=b\n; };"),
-            (2, JaasError::NoValue)
+            (2, JaasError::WrongComment)
         );
     }
 

@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_long_list_of_words_is_matched_against_many_ids() {
-        let word = |index: u64| format!("{:x}", index.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32);
+        let word = |index: u64| format!("{:08x}", index.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32);
         let words: Vec<_> = (1..=300).map(word).collect();
         let states = (1..=1000).map(|index| list_transactions::TransactionState {
             transactional_id: format!("app-{}-tx", word(index)).as_str().into(),
