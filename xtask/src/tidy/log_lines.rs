@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 
 use super::Repo;
 
-const PAGE: &str = "docs/operate.md";
+const PAGE: &str = "docs/troubleshooting.md";
 
 pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
     let page = repo.text(PAGE)?.context("the page is text")?;

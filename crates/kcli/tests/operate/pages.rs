@@ -1,4 +1,4 @@
-//! The commands of docs/operate.md and docs/upgrade.md, each of which is typed as it stands there.
+//! The commands of the manual's pages on running a cluster, each of which is typed as it stands there.
 
 use std::fs;
 use std::path::Path;
@@ -13,8 +13,12 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[(
     pages,
 )];
 
-const PAGES: [&str; 2] = [
+/// The order matters: all pages run against one cluster.
+const PAGES: [&str; 5] = [
+    include_str!("../../../../docs/deploy.md"),
     include_str!("../../../../docs/operate.md"),
+    include_str!("../../../../docs/disaster-recovery.md"),
+    include_str!("../../../../docs/troubleshooting.md"),
     include_str!("../../../../docs/upgrade.md"),
 ];
 
@@ -22,20 +26,20 @@ const PAGES: [&str; 2] = [
 /// typed on one after the other, and what has happened before on the first one.
 const SITUATIONS: &[(&str, &[i32], &str)] = &[
     (
-        "**Users from the first start.**",
+        "### Create SCRAM users before the first start",
         &[8],
         "cp \"$HERE/dev/node-1/server.properties\" /etc/raudal/\n\
          sed -i \"s#$HERE/dev/node-1/data#/var/lib/raudal#\" /etc/raudal/server.properties\n\
          echo 'SCRAM-SHA-512=[name=alice,password=her-password]' >users.txt",
     ),
-    ("**Work on a broker's machine.**", &[2], ""),
+    ("## Drain a broker for maintenance", &[2], ""),
     (
-        "## Replace a machine or a disk",
+        "## Replace a failed machine or a lost disk",
         &[2],
         "kcli dev kill 2; rm -r /var/lib/raudal",
     ),
     (
-        "## Back up records",
+        "## Back up and restore records",
         &[1],
         "kcli topic create cities; echo Quito | kcli produce cities",
     ),
@@ -49,7 +53,7 @@ const SITUATIONS: &[(&str, &[i32], &str)] = &[
          done",
     ),
     (
-        "**A topic that the backup does not know**",
+        "### Recover a topic that is not in the backup",
         &[1],
         "kcli cluster health --wait 60s\n\
          set -- \"$HERE\"/dev/node-*/data/cities-0\n\
