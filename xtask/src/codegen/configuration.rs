@@ -30,7 +30,7 @@ Raudal reads Kafka's `server.properties`. Every key of Kafka 4.4 is known: it ac
 | change a key of one broker while it runs | `kcli config set broker/1 max.connections=5000` |
 | change a key of all brokers | `kcli config set broker/default log.retention.ms=7d` |
 | change a topic or a group | `kcli config set topic/cities retention.ms=1h` |
-| copy from or to another cluster | keys after `raudal.mirror.`: [a second cluster](mirror.md#in-the-brokers) |
+| copy from or to another cluster | keys after `raudal.mirror.`: [a second cluster](mirror.md#run-the-mirror-in-the-brokers) |
 
 Where several places set a key, the first of these counts: the topic or group, the broker, all brokers, `--override`,
 the environment, the file.
@@ -184,7 +184,7 @@ pub(super) fn page() -> Result<String> {
         entry(&mut page, Scope::Group, key, "")?;
     }
     page.push_str(
-        "\n## Subscriptions to client metrics\n\nAll of them can be changed at any time: [how](monitoring.md#metrics-of-clients).\n\n",
+        "\n## Subscriptions to client metrics\n\nAll of them can be changed at any time: [how](monitoring.md#client-metrics-kip-714).\n\n",
     );
     for key in acting(Scope::ClientMetrics) {
         entry(&mut page, Scope::ClientMetrics, key, "")?;
