@@ -117,6 +117,7 @@ async fn carry_out(command: Command, context: &Context) -> Result {
             | Command::Consume(_)
             | Command::Perf(_)
             | Command::Drill(_)
+            | Command::Reassign(_)
             | Command::Mirror(mirror::Command::Run(_))
             | Command::Migrate(migrate::Command::Run(_))
             | Command::Partition(partition::Command::Move(_) | partition::Command::Rebalance(_))

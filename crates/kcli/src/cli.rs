@@ -10,15 +10,15 @@ use crate::context::Context;
 use crate::failure::Result;
 use crate::flags::Global;
 
-/// Commands for any Kafka cluster: topics, events, groups, configs, brokers, quorum, benchmarks.
+/// A command-line client and admin tool for any Kafka cluster.
 #[derive(Debug, Parser)]
 #[command(
     name = "kcli",
     version,
     about,
-    long_about = "Commands for any Kafka cluster. `kcli cheat` shows the daily ones; `kcli help \
-                  exit-codes`, `format` and `offsets` are pages of their own.",
-    after_help = "What is said with every command can stand in a file .kcli.toml, here or in a folder above:\n  \
+    long_about = "A command-line client and admin tool for any Kafka cluster. `kcli cheat` lists common commands. \
+                  `kcli help exit-codes`, `kcli help format` and `kcli help offsets` print reference pages.",
+    after_help = "Defaults can be set in a .kcli.toml file in the current directory or a parent directory:\n  \
                   bootstrap-server = 'host:9092'\n  timeout = '10s'",
     disable_help_subcommand = true,
     subcommand_required = true,
@@ -38,87 +38,93 @@ pub(crate) struct Cli {
 /// The top-level commands: a noun with verbs below it, or `produce` and `consume`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Create, list, describe, delete, grow and trim topics
+    /// Create, list, describe, delete and trim topics, and add partitions
     #[command(subcommand)]
     Topic(cmd::topic::Command),
-    /// Write events: one line, one event
+    /// Produce records to a topic, one per input line
     Produce(Box<cmd::produce::Produce>),
-    /// Read events
+    /// Consume records from topics and print them
     Consume(Box<cmd::consume::Consume>),
-    /// Groups: how far they have read, who is in them, where they read on
-    #[command(subcommand)]
+    /// Manage consumer groups: show lag and members, reset offsets
+    #[command(subcommand, visible_alias = "consumer-groups")]
     Group(cmd::group::Command),
-    /// Transactions: which are open, which hang, and aborting them
-    #[command(subcommand)]
+    /// List, describe and abort transactions, and find hanging transactions
+    #[command(subcommand, visible_alias = "transactions")]
     Txn(cmd::txn::Command),
-    /// Read and change settings of topics, brokers and groups
+    /// Show and change the configs of topics, brokers and groups
     #[command(subcommand)]
     Config(cmd::config::Command),
-    /// The schema registry: subjects, their versions, and what may follow them
+    /// Manage the schema registry: subjects, schemas and compatibility
     #[command(subcommand)]
     Registry(cmd::registry::Command),
-    /// Users who log in with a password that the cluster keeps
+    /// Manage schemas (alias of `kcli registry schema`)
+    #[command(subcommand)]
+    Schema(cmd::registry::schema::Command),
+    /// Create, list and delete SASL/SCRAM users
     #[command(subcommand)]
     User(cmd::user::Command),
-    /// Rules of who may do what, and which of them decides
+    /// Create, list, delete and explain ACLs
     #[command(subcommand)]
     Acl(cmd::acl::Command),
-    /// Limits for users, clients and addresses, and which of them holds
+    /// Create, list, delete and explain client quotas
     #[command(subcommand)]
     Quota(cmd::quota::Command),
-    /// Secrets with which programs act for a user for a while, without the user's password
+    /// Create, list, renew and delete delegation tokens
     #[command(subcommand)]
     Token(cmd::token::Command),
-    /// The cluster: its id, its brokers, its features
+    /// Describe, check, restart, upgrade and expand the cluster
     #[command(subcommand)]
     Cluster(cmd::cluster::Command),
-    /// Brokers, their disks and settings
+    /// List, describe, drain and decommission brokers
     #[command(subcommand)]
     Broker(cmd::broker::Command),
-    /// Partitions: list, move, hand over, spread
+    /// List, reassign and rebalance partitions, and elect leaders
     #[command(subcommand)]
     Partition(cmd::partition::Command),
-    /// The metadata quorum
+    /// Reassign partitions to other brokers (alias of `kcli partition move`)
+    #[command(after_help = "For examples, see `kcli partition move --help`.")]
+    Reassign(cmd::partition::Move),
+    /// Describe the KRaft metadata quorum, and add or remove voters
     #[command(subcommand)]
     Quorum(cmd::quorum::Command),
-    /// Copy topics and the offsets of groups to a second cluster, and move groups there
+    /// Mirror topics and group offsets to another cluster, and fail over consumer groups
     #[command(subcommand)]
     Mirror(cmd::mirror::Command),
-    /// Move from Apache Kafka to this cluster
+    /// Migrate from Apache Kafka to this cluster
     #[command(subcommand)]
     Migrate(cmd::migrate::Command),
-    /// What happened in the cluster: elections, fencing, replicas out of sync, changes
+    /// List cluster events: elections, fencing, ISR changes and administrative changes
     Events(cmd::events::Events),
-    /// Who changed a topic, a broker or a user, when, and from what to what
+    /// Show the change history of a topic, broker, user or other resource: who changed what, and when
     History(cmd::events::History),
-    /// Certificates and files for a cluster that only lets in who it knows
+    /// Generate TLS certificates and a secured configuration
     #[command(subcommand)]
     Security(cmd::security::Command),
-    /// How fast is it? Measure producing and consuming
+    /// Benchmark producer and consumer performance
     #[command(subcommand)]
     Perf(cmd::perf::Command),
-    /// A cluster on this machine, to try things on and to break
+    /// Run a local cluster for development and failure testing
     #[command(subcommand)]
     Dev(cmd::dev::Command),
-    /// Break something under load, and prove what came of it
+    /// Inject failures under load, and verify that no acknowledged record is lost
     #[command(subcommand)]
     Drill(cmd::drill::Command),
-    /// Are all replicas of a topic the same, byte for byte?
+    /// Verify that all replicas of a topic are identical, byte for byte
     Audit(cmd::audit::Audit),
-    /// Look under the hood
+    /// Troubleshoot: look up error codes, test listeners, dump log segments, collect a support bundle
     #[command(subcommand)]
     Debug(cmd::debug::Command),
-    /// Kafka's console tools under their own names
+    /// Install and run replacements for Kafka's command-line tools, such as kafka-topics.sh
     #[command(subcommand)]
     Compat(compat::Command),
-    /// Write shell completions, man pages, dashboards and alert rules
+    /// Generate shell completions, man pages, dashboards and alert rules
     #[command(subcommand)]
     Generate(cmd::generate::Command),
-    /// The daily commands on one page
+    /// Print a one-page cheat sheet of common commands
     Cheat,
-    /// Which kcli this is
+    /// Print the version of kcli
     Version,
-    /// Help on a command, or a page: exit-codes, format, offsets
+    /// Show the help of a command, or a reference page: exit-codes, format, offsets
     Help(cmd::help::Help),
 }
 
@@ -132,6 +138,9 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Txn(command) => cmd::txn::run(command, context).await,
         Command::Config(command) => cmd::config::run(command, context).await,
         Command::Registry(command) => cmd::registry::run(command, context).await,
+        Command::Schema(command) => {
+            cmd::registry::run(cmd::registry::Command::Schema(command), context).await
+        }
         Command::User(command) => cmd::user::run(command, context).await,
         Command::Acl(command) => cmd::acl::run(command, context).await,
         Command::Quota(command) => cmd::quota::run(command, context).await,
@@ -139,6 +148,9 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Cluster(command) => cmd::cluster::run(command, context).await,
         Command::Broker(command) => cmd::broker::run(command, context).await,
         Command::Partition(command) => cmd::partition::run(command, context).await,
+        Command::Reassign(command) => {
+            cmd::partition::run(cmd::partition::Command::Move(command), context).await
+        }
         Command::Quorum(command) => cmd::quorum::run(command, context).await,
         Command::Mirror(command) => cmd::mirror::run(command, context).await,
         Command::Migrate(command) => cmd::migrate::run(command, context).await,
@@ -167,7 +179,7 @@ pub(crate) fn for_help() -> clap::Command {
 
 fn without_globals(command: clap::Command) -> clap::Command {
     const GLOBALS: &str =
-        "Global options, as -b HOST:PORT, -o json, -y, --dry-run and --timeout 10s: kcli --help";
+        "Global options (-b HOST:PORT, -o json, -y, --dry-run, --timeout 10s, …): see kcli --help";
     let after = match command.get_after_help() {
         Some(text) => format!("{text}\n\n{GLOBALS}"),
         None => GLOBALS.to_owned(),
@@ -247,6 +259,30 @@ mod tests {
         assert_eq!(cli.global.bootstrap_server.as_deref(), Some("a:1"));
         assert_eq!(cli.global.output, Some(Format::Json));
         assert!(cli.global.yes);
+    }
+
+    #[test]
+    fn the_usual_names_are_visible_aliases() {
+        let parse = |line: &str| Cli::try_parse_from(line.split(' ')).expect(line).command;
+        assert!(matches!(
+            parse("kcli consumer-groups list"),
+            Command::Group(_)
+        ));
+        assert!(matches!(parse("kcli transactions list"), Command::Txn(_)));
+        assert!(matches!(parse("kcli schema get s"), Command::Schema(_)));
+        assert!(matches!(
+            parse("kcli reassign cities/0 1,2 --no-wait"),
+            Command::Reassign(_)
+        ));
+        let root = Cli::command();
+        let visible: Vec<&str> = root
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set())
+            .flat_map(|command| command.get_visible_aliases().chain([command.get_name()]))
+            .collect();
+        for name in ["consumer-groups", "transactions", "schema", "reassign"] {
+            assert!(visible.contains(&name), "{name}: {visible:?}");
+        }
     }
 
     #[test]

@@ -35,19 +35,19 @@ impl Exit {
     pub(crate) const PAGE: &str = "\
 EXIT CODES
 
-    0  done (also when the reader of a pipe went away)
-    1  the operation failed, or failed for some of the items
-    2  the command line makes no sense
-    3  the cluster cannot be reached, or did not answer in time
-    4  authentication or authorisation failed
-    5  a destructive command was not confirmed; nothing was done
-   10  the cluster answered and is not healthy, or a drill or an audit could not prove everything
-   11  a drill or an audit found a broken promise: acknowledged records lost, replicas that differ;
-       or a mirror's copy lacks a record
-   12  a drill was to strike a node, and nothing shows that it went down, so nothing was proved
+    0  success (also when the reader of an output pipe closed it)
+    1  the operation failed, for all items or for some
+    2  invalid command line
+    3  the cluster is unreachable, or a request timed out
+    4  authentication or authorization failed
+    5  a destructive command was not confirmed; nothing was changed
+   10  the cluster is reachable but unhealthy, or a drill or an audit could not verify everything
+   11  a drill or an audit found a violated guarantee (lost acknowledged records, diverging replicas),
+       or a mirrored topic is missing a record
+   12  a drill found no evidence that the target node went down, so it verified nothing
   130  interrupted (Ctrl-C or SIGTERM)
 
-With -o json, standard output is one valid JSON value whatever the exit code; a failure is
+With -o json, standard output is one valid JSON value for every exit code. A failure is printed as
 {\"error\": {\"exitCode\", \"message\", \"kafkaError\", \"kafkaErrorCode\", \"hints\"}}.
 ";
 }

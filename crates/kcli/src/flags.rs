@@ -14,7 +14,7 @@ use crate::{complete, when};
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Global options")]
 pub(crate) struct Global {
-    /// Where to find the cluster: host:port, several with commas
+    /// The bootstrap servers, as a comma-separated list of host:port
     #[arg(
         short = 'b',
         long = "bootstrap-server",
@@ -28,15 +28,15 @@ pub(crate) struct Global {
     #[arg(skip)]
     pub(crate) is_to_controllers: bool,
 
-    /// Kafka's old name of --bootstrap-server
+    /// Kafka's former name for --bootstrap-server
     #[arg(long, value_name = "HOST:PORT", global = true, hide = true)]
     pub(crate) broker_list: Option<String>,
 
-    /// Gone with Kafka 4: answers with a hint
+    /// Removed in Kafka 4; rejected with a hint
     #[arg(long, value_name = "HOST:PORT", global = true, hide = true)]
     pub(crate) zookeeper: Option<String>,
 
-    /// A Java client's properties file
+    /// Read client configs from this Java client properties file
     #[arg(
         long,
         visible_aliases = ["consumer.config", "producer.config"],
@@ -45,7 +45,7 @@ pub(crate) struct Global {
     )]
     pub(crate) command_config: Option<PathBuf>,
 
-    /// A client setting under Kafka's name, as often as needed
+    /// Set a client config by its Kafka name; may be repeated
     #[arg(
         short = 'X',
         long = "command-property",
@@ -55,7 +55,7 @@ pub(crate) struct Global {
     )]
     pub(crate) settings: Vec<String>,
 
-    /// Form of the output: table, wide, json, jsonl, yaml, csv or name
+    /// The output format: table, wide, json, jsonl, yaml, csv or name
     #[arg(
         short = 'o',
         long,
@@ -67,11 +67,11 @@ pub(crate) struct Global {
     )]
     pub(crate) output: Option<Format>,
 
-    /// Only these columns, by name with commas between
+    /// Print only these comma-separated columns
     #[arg(long, value_name = "NAMES", value_delimiter = ',', global = true)]
     pub(crate) columns: Option<Vec<String>>,
 
-    /// Leave the header line out
+    /// Omit the header row
     #[arg(long, global = true)]
     pub(crate) no_header: bool,
 
@@ -85,23 +85,23 @@ pub(crate) struct Global {
     )]
     pub(crate) color: ColorChoice,
 
-    /// Say yes to every question
+    /// Answer yes to every confirmation prompt
     #[arg(short = 'y', long, global = true)]
     pub(crate) yes: bool,
 
-    /// Check and show what would be done, and do nothing
+    /// Validate the operation and show what it would do, without changing anything
     #[arg(long, global = true)]
     pub(crate) dry_run: bool,
 
-    /// How long the command may take before it gives up: 500ms, 5s, 2m [default: 30s]
+    /// The timeout for the command, such as 500ms, 5s or 2m [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = when::duration, global = true)]
     pub(crate) timeout: Option<Duration>,
 
-    /// Fewer words on standard error
+    /// Print less on standard error
     #[arg(short = 'q', long, global = true, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
 
-    /// More words on standard error; twice for the client's own log
+    /// Print more on standard error; give it twice to include the client's log
     #[arg(short = 'v', long, action = clap::ArgAction::Count, global = true)]
     pub(crate) verbose: u8,
 }

@@ -5,7 +5,7 @@ pub(crate) use inspect::group_records::{Decoded, decode, key_text, value_text};
 /// The values of `consume --decode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Decode {
-    /// Committed offsets and groups.
+    /// Committed offsets and group metadata.
     #[value(alias = "groups")]
     Offsets,
 }

@@ -70,21 +70,21 @@ fn point(text: &str, now_ms: TimestampMs) -> Result<Point, String> {
 pub(crate) const PAGE: &str = "\
 OFFSETS                                      kcli consume TOPIC --offset WORD
 
-  start            the oldest record kept (same as --from-beginning)
-  end              records that arrive from now on (the default)
+  start            the earliest available record (same as --from-beginning)
+  end              new records only (the default)
   42               offset 42 of every partition
   -10              the last ten records of every partition
-  +10              ten records after the oldest one
+  +10              ten records after the earliest one
   @TIME            the first record at or after a time
   10:20            offsets 10 to 19, then stop
-  10:end  :end     up to where the log ends now, then stop
+  10:end  :end     up to the current end offset, then stop
   @A..@B           records from one time to another, then stop
 
 TIME is 1700000000000 (ms), 1700000000 (s), 2026-01-31, 2026-01-31T12:00:00Z (without Z: local
 time), -90m (ninety minutes ago), now, today or yesterday.
 
-In a file of a partition offsets have gaps: transaction markers and compacted records leave them.
--10 counts offsets, so it may give fewer than ten records.
+Transaction markers and compaction leave gaps in the offsets of a partition.
+-10 counts offsets, so it may return fewer than ten records.
 ";
 
 #[cfg(test)]

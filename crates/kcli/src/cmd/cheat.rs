@@ -1,94 +1,94 @@
-//! `kcli cheat`: the daily commands on one page.
+//! `kcli cheat`: a one-page cheat sheet of common commands.
 
 use crate::failure::Result;
 use crate::output::write_stdout;
 
-const PAGE: &str = r"KCLI ON ONE PAGE                        cluster: -b host:9092, KCLI_BOOTSTRAP_SERVER, .kcli.toml
+const PAGE: &str = r"KCLI CHEAT SHEET                        cluster: -b host:9092, KCLI_BOOTSTRAP_SERVER, .kcli.toml
 
 topics
-  kcli topic create cities -p 3 -r 3              three partitions, three replicas of each
-  kcli topic create logs -c retention.ms=1h       keep an hour; sizes: 512MiB
-  kcli topic list                                 --internal for the cluster's own
-  kcli topic describe cities                      leader, replicas, in-sync replicas, configs
-  kcli topic describe --under-replicated          what is out of sync; also --unavailable, --under-min-isr
-  kcli topic offsets cities                       first and next offset of each partition
-  kcli topic add-partitions cities --to 6         grow
-  kcli topic trim cities --before @-1h            drop what is older than an hour
-  kcli topic delete cities                        asks first; -y says yes
+  kcli topic create cities -p 3 -r 3              3 partitions, replication factor 3
+  kcli topic create logs -c retention.ms=1h       retain records for an hour; write sizes as 512MiB
+  kcli topic list                                 --internal includes internal topics
+  kcli topic describe cities                      leaders, replicas, ISR, configs
+  kcli topic describe --under-replicated          also --unavailable, --under-min-isr
+  kcli topic offsets cities                       start and end offset of each partition
+  kcli topic add-partitions cities --to 6         increase the partition count to 6
+  kcli topic trim cities --before @-1h            delete records older than an hour
+  kcli topic delete cities                        prompts for confirmation; -y skips the prompt
 
-write events, one line each
-  kcli produce cities                             type them; Ctrl-D ends
+produce records, one per line
+  kcli produce cities                             read standard input until Ctrl-D
   kcli produce cities < file.txt                  or: kcli produce cities a.txt b.txt
-  echo 'es:Madrid' | kcli produce cities -K:      key before the colon
-  kcli produce cities -k es -H source=me -z zstd  one key, a header, compressed
-  kcli produce cities events.jsonl                JSON of your own: each line is an event
-  kcli produce cities --json-lines dump.jsonl     what `consume -o jsonl` wrote, with keys and headers
+  echo 'es:Madrid' | kcli produce cities -K:      the key is the text before the colon
+  kcli produce cities -k es -H source=me -z zstd  a fixed key, a header, zstd compression
+  kcli produce cities events.jsonl                each JSON line is the value of one record
+  kcli produce cities --json-lines dump.jsonl     import `consume -o jsonl` output, with keys and headers
 
-read events
-  kcli consume cities                             from now on; Ctrl-C ends
-  kcli consume cities --from-beginning -e         all there is, then stop
-  kcli consume cities --tail 10                   the last ten of each partition
-  kcli consume cities --offset @-15m -p 0         partition 0, the last quarter of an hour
-  kcli consume cities -f '%p/%o %k=%v\n'          own layout: kcli help format
-  kcli consume cities --grep k:^es -o jsonl       keys that begin with es, as JSON
+consume records
+  kcli consume cities                             new records only, until Ctrl-C
+  kcli consume cities --from-beginning -e         all records, then exit
+  kcli consume cities --tail 10                   the last ten records of each partition
+  kcli consume cities --offset @-15m -p 0         the last 15 minutes of partition 0
+  kcli consume cities -f '%p/%o %k=%v\n'          custom template; see kcli help format
+  kcli consume cities --grep k:^es -o jsonl       records whose key starts with es, as JSON
 
-groups: who has read how far
-  kcli consume cities -g teams --from-beginning   goes on where the group was; Ctrl-C leaves it
+consumer groups
+  kcli consume cities -g teams --from-beginning   resume from the committed offsets; Ctrl-C leaves the group
   kcli group list                                 --state empty, --type consumer
   kcli group describe teams                       state, lag, members; --watch
-  kcli group lag --all                            committed, end and lag of each partition
-  kcli group reset teams --to start               or end, @-1h, -10, group:OTHER: shows, then asks
+  kcli group lag --all                            committed offset, end offset and lag of each partition
+  kcli group reset teams --to start               or end, @-1h, -10, group:OTHER; previews, then prompts
   kcli group delete teams                         kcli group delete-offsets teams --topic cities
-  kcli consume __consumer_offsets --decode offsets     what groups write
+  kcli consume __consumer_offsets --decode offsets     decode committed offsets and group metadata
 
-transactions: all events or none
-  kcli produce cities --transaction a.txt         Ctrl-C aborts; --abort always does
+transactions
+  kcli produce cities --transaction a.txt         commit at the end; Ctrl-C or --abort aborts
   kcli consume cities --isolation-level read_committed
   kcli txn list --state ongoing                   kcli txn abort ID; kcli txn producers --hanging
 
-users and rules
-  kcli user create alice --generate               makes a password, and shows it once
-  kcli acl create alice read,write topic cities   to consume in a group: also read group teams
-  kcli acl explain alice write topic cities       may she, and which rule says so?
-  kcli quota create user alice produce=10MB/s     kcli quota explain alice: which limits hold
-  kcli token create --lifetime 7d                 a program acts for you, without your password
+SCRAM users, ACLs, quotas and delegation tokens
+  kcli user create alice --generate               generate a password and print it once
+  kcli acl create alice read,write topic cities   a consumer group also needs: read group teams
+  kcli acl explain alice write topic cities       show whether this is allowed, and by which ACL
+  kcli quota create user alice produce=10MB/s     kcli quota explain alice shows the effective quotas
+  kcli token create --lifetime 7d                 a delegation token, used instead of your password
 
-settings
-  kcli config describe topic/cities               what is set; --all shows every key
+configs
+  kcli config describe topic/cities               configs that are set; --all includes defaults
   kcli config set topic/cities retention.ms=7d
   kcli config unset topic/cities retention.ms
 
 partitions
-  kcli partition list --unhealthy                 where is what, and what is wrong
-  kcli partition move cities/0 1,2,3              replicas elsewhere; --throttle 10MB/s
-  kcli partition transfer cities/0 --to 2         another leader
-  kcli partition elect-preferred                  leaders back where they belong
-  kcli partition rebalance                        plan, ask, move; --plan only shows
+  kcli partition list --unhealthy                 unhealthy partitions, with leader, replicas and state
+  kcli partition move cities/0 1,2,3              reassign replicas; --throttle 10MB/s
+  kcli partition transfer cities/0 --to 2         transfer leadership to broker 2
+  kcli partition elect-preferred                  elect the preferred leaders
+  kcli partition rebalance                        even out replicas and leaders; --plan only previews
 
-the cluster
+cluster and brokers
   kcli cluster info       kcli broker list        kcli quorum status
-  kcli cluster health --wait 60s                  exit code 10 if not well
-  kcli cluster doctor                             what will hurt, and the remedy
-  kcli cluster upgrade                            after an upgrade of all nodes: use what is new
-  kcli broker drain 2     kcli broker resume 2    before and after work on a broker
-  kcli broker decommission 4                      everything away, then forgotten
+  kcli cluster health --wait 60s                  exit code 10 if unhealthy
+  kcli cluster doctor                             problems and risks, with remedies
+  kcli cluster upgrade                            enable new features after upgrading all nodes
+  kcli broker drain 2     kcli broker resume 2    before and after broker maintenance
+  kcli broker decommission 4                      reassign its replicas, then unregister it
   kcli quorum voters      kcli quorum add-voter 4 kcli quorum remove-voter 4
   kcli broker logdirs     kcli debug listeners    kcli debug error 19
 
-break it, and see
-  kcli dev start                                  three brokers here; status, stop, wipe
+local cluster and failure drills
+  kcli dev start                                  start three local brokers; also status, stop, wipe
   kcli dev kill 2         kcli dev pause 2        kcli dev restart 2
-  kcli drill kill --restore                       kill a leader under load: anything lost?
-  kcli drill rolling-restart                      every broker once
-  kcli audit cities                               are all replicas the same?
+  kcli drill kill --restore                       kill a leader under load and count lost records
+  kcli drill rolling-restart                      restart each broker under load
+  kcli audit cities                               verify that all replicas are identical
 
-how fast?
-  kcli perf produce cities -n 100000 --size 1000  rate and latencies
+benchmarks
+  kcli perf produce cities -n 100000 --size 1000  measure throughput and latency
   kcli perf consume cities -n 100000
 
-always the same cluster: in this folder or one above it, a file .kcli.toml with the lines
+defaults: put them in .kcli.toml, in the current directory or a parent directory
   bootstrap-server = 'host:9092'
-  timeout = '10s'                                 also output, protected, and client settings of Kafka
+  timeout = '10s'                                 also output, protected, and Kafka client configs
 
 scripts: -o json (or jsonl, yaml, csv, name), -y, --timeout 10s; exit codes: kcli help exit-codes
 ";

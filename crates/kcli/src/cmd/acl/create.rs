@@ -14,21 +14,21 @@ use crate::items::{self, Item};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli acl create alice write topic payments             she may write, and see that it exists
-  kcli acl create bob read topic payments                to consume in a group he needs this
-  kcli acl create bob read group billing                 and this
-  kcli acl create bob read,write topic pay --prefixed    all topics that begin so
-  kcli acl create '*' delete topic payments --deny       denied to all, whatever other rules say
-  kcli acl create carol alter cluster                    she may change users and rules";
+  kcli acl create alice write topic payments             allow Write, which implies Describe
+  kcli acl create bob read topic payments                a consumer needs Read on the topic
+  kcli acl create bob read group billing                 and Read on its consumer group
+  kcli acl create bob read,write topic pay --prefixed    all topics with this prefix
+  kcli acl create '*' delete topic payments --deny       deny everyone; overrides any allow ACL
+  kcli acl create carol alter cluster                    allow managing users and ACLs";
 
-/// Allow something, or deny it.
+/// Create ACLs that allow or deny operations on a resource.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Create {
-    /// Who: a user's name, or '*' for everybody
+    /// The principal: a user name, or '*' for all users
     #[arg(value_name = "USER", value_parser = words::principal, add = ArgValueCompleter::new(complete::users))]
     principal: Principal,
-    /// Does what: read, write, create, delete, alter, describe … or all; several with commas
+    /// Comma-separated operations: read, write, create, delete, alter, describe, …, or all
     #[arg(
         value_name = "OPERATION",
         value_parser = words::operations,
@@ -37,13 +37,13 @@ pub(crate) struct Create {
     operations: Operations,
     #[command(flatten)]
     resource: Resource,
-    /// The rule is about all names that begin so
+    /// Match all resources whose name starts with NAME (a prefixed ACL)
     #[arg(long)]
     prefixed: bool,
-    /// Deny it, whatever other rules allow
+    /// Create a deny ACL, which takes precedence over allow ACLs
     #[arg(long)]
     deny: bool,
-    /// From this address only, or from a range as 10.0.0.0/8; as often as needed
+    /// Apply only to this client address or CIDR range, such as 10.0.0.0/8; may be repeated
     #[arg(long, value_name = "ADDRESS", default_value = ANY, value_parser = host)]
     host: Vec<Host>,
 }

@@ -17,41 +17,41 @@ use crate::output::note;
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli acl delete alice write topic payments     this rule, as `kcli acl create` was told
-  kcli acl delete alice                          all rules that name her
-  kcli acl delete any any topic payments         all rules that name this topic
-What is not said matches everything. The rules are shown before they are deleted.";
+  kcli acl delete alice write topic payments     one ACL, written as for `kcli acl create`
+  kcli acl delete alice                          all ACLs of this user
+  kcli acl delete any any topic payments         all ACLs that name this topic
+An omitted argument matches everything. The matching ACLs are shown before they are deleted.";
 
-/// Delete rules: shows them, then asks.
+/// Delete matching ACLs, after listing them for confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Delete {
-    /// Whose: a user's name, '*' for the rules about everybody, or any
+    /// The principal: a user name, '*' for the ACLs of the wildcard principal, or any
     #[arg(value_name = "USER", value_parser = whose, add = ArgValueCompleter::new(complete::users))]
     principal: Whose,
-    /// Only these operations, with commas between, or any
+    /// Match only these comma-separated operations, or any
     #[arg(
         value_name = "OPERATION",
         value_parser = any_operation,
         add = ArgValueCompleter::new(complete::acl_operations)
     )]
     operations: Option<Operations>,
-    /// Only about these: topic, group, cluster, transactional-id, delegation-token or user
+    /// Match only this resource type: topic, group, cluster, transactional-id, delegation-token or user
     #[arg(value_name = "KIND", value_parser = words::kind, add = ArgValueCompleter::new(complete::acl_kinds))]
     kind: Option<ResourceKind>,
-    /// Only with exactly this name
+    /// Match only this exact resource name
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::topics))]
     name: Option<String>,
-    /// Only rules about the beginning of names
+    /// Match only prefixed ACLs
     #[arg(long)]
     prefixed: bool,
-    /// Only rules that deny
+    /// Match only deny ACLs
     #[arg(long)]
     deny: bool,
-    /// Only with this host, as the rule has it
+    /// Match only ACLs with this host, written as in the ACL
     #[arg(long, value_name = "ADDRESS")]
     host: Option<String>,
-    /// Do not complain if there is no such rule
+    /// Do not fail if no ACL matches
     #[arg(long)]
     if_exists: bool,
 }

@@ -27,19 +27,19 @@ Examples:
 const IN_FILES: &str = "super.users may do everything; where there is no rule, allow.everyone.if.no.acl.found decides. \
                         Both stand in the files of the brokers, which kcli does not see";
 
-/// May they do this? Says which rule decides.
+/// Show whether an operation is authorized, and which ACL decides.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Explain {
-    /// Who: a user's name
+    /// The principal: a user name
     #[arg(value_name = "USER", value_parser = words::principal, add = ArgValueCompleter::new(complete::users))]
     principal: Principal,
-    /// Does what: read, write, create, delete, alter, describe …
+    /// The operation: read, write, create, delete, alter, describe, …
     #[arg(value_name = "OPERATION", value_parser = words::operation, add = ArgValueCompleter::new(complete::acl_operations))]
     operation: Operation,
     #[command(flatten)]
     resource: Resource,
-    /// From this address [default: one that no rule names]
+    /// The client's address [default: an address that no ACL names]
     #[arg(long, value_name = "ADDRESS")]
     host: Option<IpAddr>,
 }

@@ -14,21 +14,21 @@ use crate::output::note;
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli acl list                       all rules
-  kcli acl list topic payments        all that are about it, also by the beginning of its name
+  kcli acl list                       all ACLs
+  kcli acl list topic payments        the ACLs that apply to this topic, including prefixed ACLs
   kcli acl list --user alice";
 
-/// List rules.
+/// List ACLs.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct List {
-    /// Only about these: topic, group, cluster, transactional-id, delegation-token or user
+    /// List only this resource type: topic, group, cluster, transactional-id, delegation-token or user
     #[arg(value_name = "KIND", value_parser = words::kind, add = ArgValueCompleter::new(complete::acl_kinds))]
     kind: Option<ResourceKind>,
-    /// Only those that are about this one
+    /// List only the ACLs that apply to this resource
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::topics))]
     name: Option<String>,
-    /// Only those that name this user
+    /// List only the ACLs that name this user
     #[arg(
         long,
         visible_alias = "principal",

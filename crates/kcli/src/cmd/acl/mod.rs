@@ -19,18 +19,18 @@ use crate::failure::Result;
 
 pub(crate) use words::check;
 
-/// Verbs on rules.
+/// The subcommands of `kcli acl`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Allow something, or deny it
+    /// Create ACLs that allow or deny operations on a resource
     Create(create::Create),
-    /// List rules
+    /// List ACLs
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Delete rules: shows them, then asks
+    /// Delete matching ACLs, after listing them for confirmation
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
-    /// May they do this? Says which rule decides
+    /// Show whether an operation is authorized, and which ACL decides
     Explain(explain::Explain),
 }
 

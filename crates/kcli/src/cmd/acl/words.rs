@@ -9,13 +9,13 @@ use crate::complete;
 use crate::failure::{Failure, Result};
 use crate::wording::word;
 
-/// The thing that a rule is about.
+/// The resource that an ACL applies to.
 #[derive(Debug, Args)]
 pub(super) struct Resource {
-    /// What it is about: topic, group, cluster, transactional-id, delegation-token or user
+    /// The resource type: topic, group, cluster, transactional-id, delegation-token or user
     #[arg(value_name = "KIND", value_parser = kind, add = ArgValueCompleter::new(complete::acl_kinds))]
     pub(super) kind: ResourceKind,
-    /// Its name; '*' is all of them. A cluster has none
+    /// The resource name, or '*' for all resources of the type. Omit it for cluster
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::topics))]
     name: Option<String>,
 }

@@ -16,13 +16,13 @@ use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::{complete, topics};
 
-/// Are all replicas of a topic the same?
+/// Verify that all replicas of a topic are identical, byte for byte.
 #[derive(Debug, Args)]
 pub(crate) struct Audit {
-    /// Its name
+    /// The topic to audit
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
-    /// Only this partition, as often as needed
+    /// Audit only this partition; may be repeated
     #[arg(short = 'p', long = "partition", value_name = "N")]
     partitions: Vec<i32>,
     /// Also recompute every checksum instead of comparing the stored ones

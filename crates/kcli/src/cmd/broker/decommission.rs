@@ -23,30 +23,30 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli broker decommission 4 --dry-run            only show what would move
-  kcli broker decommission 4 --throttle 20MB/s    show, ask, move, wait for its end, forget it
+  kcli broker decommission 4 --dry-run            only show the reassignment plan
+  kcli broker decommission 4 --throttle 20MB/s    confirm the plan, reassign, then unregister the broker
 
-When nothing is left on it, stop the broker's process: the command waits for that (--timeout) and
-then unregisters it. Run again, it goes on where it was.";
+When the broker has no replicas left, stop its process. The command waits for that (--timeout) and
+then unregisters the broker. If it is interrupted, run it again to resume.";
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How often the broker is checked for partitions that were created while others moved away.
 const ROUNDS_MAX: u32 = 20;
 const AGAIN: &str = "run this again: it moves what has come since";
 
-/// Move everything off a broker and make the cluster forget it.
+/// Reassign all replicas of a broker, then unregister it.
 #[derive(Debug, Args)]
 pub(crate) struct Decommission {
-    /// Its id
+    /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
-    /// Bytes a second that each broker may copy: 10MB/s
+    /// Limit replication to this many bytes per second on each broker, such as 10MB/s
     #[arg(long, value_name = "RATE", value_parser = throttle::rate)]
     throttle: Option<u64>,
-    /// Leave it registered when it is empty
+    /// Keep the broker registered after its replicas have been reassigned
     #[arg(long)]
     keep_registered: bool,
-    /// Unregister it though its process runs, which then ends with an error
+    /// Unregister the broker while it is running; its process then exits with an error
     #[arg(long, conflicts_with = "keep_registered")]
     while_running: bool,
 }

@@ -19,19 +19,19 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli broker drain 2                 its leaderships go to others; it stays in sync
-  kcli broker drain 2 --timeout 2m    allow more time
-  kcli broker resume 2                it may lead again; then `kcli partition elect-preferred`";
+  kcli broker drain 2                 transfer its leaderships; its replicas stay in the ISR
+  kcli broker drain 2 --timeout 2m    use a longer timeout
+  kcli broker resume 2                let it lead again; then run `kcli partition elect-preferred`";
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A broker to drain or to resume.
 #[derive(Debug, Args)]
 pub(crate) struct Drain {
-    /// Its id
+    /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
-    /// Return at once
+    /// Do not wait until the leaderships have been transferred
     #[arg(long)]
     no_wait: bool,
 }
@@ -39,10 +39,10 @@ pub(crate) struct Drain {
 /// Resumes a broker.
 #[derive(Debug, Args)]
 pub(crate) struct Resume {
-    /// Its id
+    /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
-    /// Give its leaderships back, too
+    /// Also transfer its leaderships back to the broker
     #[arg(long)]
     elect: bool,
 }

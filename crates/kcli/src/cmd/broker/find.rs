@@ -11,7 +11,7 @@ use crate::failure::{Failure, Result};
 /// A broker by id.
 #[derive(Debug, Args)]
 pub(crate) struct OneBroker {
-    /// Its id
+    /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     pub(crate) id: i32,
 }

@@ -11,13 +11,13 @@ use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{Cell, Column, Fact, Report, Rows, Table, Tone, fact, note};
 
-/// Disks of brokers: what lies on them, how full they are.
+/// Show the log directories of brokers, with their contents and disk usage.
 #[derive(Debug, Args)]
 pub(crate) struct LogDirs {
-    /// Their ids; all brokers if none is given
+    /// The broker IDs [default: all brokers]
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     ids: Vec<i32>,
-    /// One line for each replica
+    /// Print one row for each replica
     #[arg(long)]
     replicas: bool,
 }

@@ -24,32 +24,32 @@ pub(crate) enum Command {
     /// List brokers
     #[command(visible_alias = "ls")]
     List,
-    /// One broker: address, partitions, disks
+    /// Show a broker's address, partitions and log directories
     Describe(OneBroker),
-    /// Hand its leaderships to others, so that it can be stopped without interruption
+    /// Transfer a broker's leaderships to other brokers, so that it can be stopped without downtime
     #[command(after_help = drain::EXAMPLES)]
     Drain(drain::Drain),
-    /// Let a drained broker lead again
+    /// Allow a drained broker to lead partitions again
     Resume(drain::Resume),
-    /// Move everything off a broker and make the cluster forget it
+    /// Reassign all replicas of a broker, then unregister it
     #[command(after_help = decommission::EXAMPLES)]
     Decommission(decommission::Decommission),
-    /// Disks of brokers: what lies on them, how full they are
+    /// Show the log directories of brokers, with their contents and disk usage
     Logdirs(logdirs::LogDirs),
-    /// Settings of a broker, as `kcli config describe broker/ID`
+    /// Show a broker's configs; same as `kcli config describe broker/ID`
     Config(ConfigOf),
 }
 
-/// Settings of a broker.
+/// Show a broker's configs.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigOf {
-    /// Its id
+    /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
-    /// Every key, also those at their defaults
+    /// Include configs that have their default value
     #[arg(long)]
     all: bool,
-    /// What each key is for
+    /// Show the documentation of each config
     #[arg(long)]
     docs: bool,
 }

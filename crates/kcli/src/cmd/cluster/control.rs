@@ -19,20 +19,20 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 /// `--method`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Method {
-    /// The cluster that `kcli dev start` made
+    /// Control the local cluster created by `kcli dev start`
     Dev,
-    /// ssh to the node's machine
+    /// Connect to the node's machine with ssh
     Ssh,
-    /// gcloud compute ssh to the node's machine
+    /// Connect to the node's machine with gcloud compute ssh
     Gcloud,
-    /// You do it; kcli says what and waits
+    /// Print each step and wait for you to perform it
     Manual,
 }
 
 /// The options that say how nodes are stopped and started.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Reach {
-    /// How the machines are reached [default: dev, if the cluster was made by `kcli dev start`]
+    /// How to reach the nodes' machines [default: dev, if the cluster was created by `kcli dev start`]
     #[arg(long, value_enum, value_name = "METHOD")]
     pub(super) method: Option<Method>,
     #[command(flatten)]

@@ -11,16 +11,16 @@ use crate::output::{Cell, Page, Report, Rows, Tone, fact};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster doctor                      what is wrong or will be, and the remedy
-  kcli cluster doctor --all                also what is fine
+  kcli cluster doctor                      show problems and risks, with remedies
+  kcli cluster doctor --all                also show the checks that passed
   kcli cluster doctor -o json | jq '.[] | select(.verdict==\"bad\")'
 
-The exit code is 10 if something is bad, 0 if there are only warnings.";
+The exit code is 10 if any verdict is \"bad\", and 0 if there are only warnings.";
 
 /// Judge the cluster's health and configuration, with a remedy for each finding.
 #[derive(Debug, Args)]
 pub(crate) struct Doctor {
-    /// Show what is fine, too
+    /// Also show the checks that passed
     #[arg(long)]
     all: bool,
 }

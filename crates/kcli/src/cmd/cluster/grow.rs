@@ -21,11 +21,11 @@ use crate::when;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster grow node k4.example.com         a broker more: its settings, then its share of the partitions
-  kcli cluster grow voter k5.example.com        a controller more, on a machine without a broker
-  kcli cluster grow disk 2 /mnt/disk2           a disk more for node 2
+  kcli cluster grow node k4.example.com         add a broker, then reassign partitions to it
+  kcli cluster grow voter k5.example.com        add a dedicated controller
+  kcli cluster grow disk 2 /mnt/disk2           add a log directory to node 2
 
-What has to run on the machine is printed, ready to paste; kcli waits for it and does the rest.";
+kcli prints the commands to run on the machine, waits for them to take effect, and does the rest.";
 
 /// The port of a controller's listener, if no other one is known.
 const CONTROLLER_PORT: u16 = 9093;
@@ -33,27 +33,27 @@ const CONTROLLER_PORT: u16 = 9093;
 /// What is added.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Grow {
-    /// A broker on a new machine
+    /// Add a broker on a new machine
     Node(NewMachine),
-    /// A controller on a new machine
+    /// Add a dedicated controller on a new machine
     Voter(NewMachine),
-    /// A disk for a node that runs
+    /// Add a disk (log directory) to a running node
     Disk(NewDisk),
 }
 
 /// The new machine.
 #[derive(Debug, Args)]
 pub(crate) struct NewMachine {
-    /// The name or address by which clients and other nodes reach it
+    /// The host name or address at which clients and other nodes reach the new node
     #[arg(value_name = "HOST")]
     host: String,
-    /// Its node id [default: the next one that is free]
+    /// The node ID [default: the next unused ID]
     #[arg(long, value_name = "ID")]
     id: Option<i32>,
-    /// Its rack or zone
+    /// The node's rack or availability zone
     #[arg(long, value_name = "RACK")]
     rack: Option<String>,
-    /// How long to wait until it has joined
+    /// How long to wait for the node to join the cluster
     #[arg(long, value_name = "TIME", default_value = "24h", value_parser = when::duration)]
     wait: Duration,
 }
@@ -61,13 +61,13 @@ pub(crate) struct NewMachine {
 /// The new disk.
 #[derive(Debug, Args)]
 pub(crate) struct NewDisk {
-    /// The id of the node
+    /// The node ID
     #[arg(value_name = "ID")]
     id: i32,
-    /// Where the disk is mounted there
+    /// The mount point of the disk on the node's machine
     #[arg(value_name = "FOLDER")]
     folder: String,
-    /// How long to wait until the node uses it
+    /// How long to wait for the node to start using the disk
     #[arg(long, value_name = "TIME", default_value = "24h", value_parser = when::duration)]
     wait: Duration,
 }

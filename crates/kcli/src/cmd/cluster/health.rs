@@ -14,25 +14,25 @@ use crate::when;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster health                         exit code 0 if all is well, 10 if not
-  kcli cluster health --wait 60s              give it a minute, also to come up at all
+  kcli cluster health                         exit with 0 if healthy, 10 if not
+  kcli cluster health --wait 60s              wait up to a minute, even if it is not yet reachable
   kcli cluster health --wait 5m --min-brokers 3
-                                              a new cluster: also wait for all its brokers
-  kcli cluster health --watch                 a line whenever it changes; Ctrl-C ends
+                                              also wait for all brokers of a new cluster
+  kcli cluster health --watch                 print a line at each change, until Ctrl-C
   kcli cluster health -o json | jq .reasons";
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// Is all well? Exit code 10 if not.
+/// Check the cluster's health; exit with 10 if it is unhealthy.
 #[derive(Debug, Args)]
 pub(crate) struct Health {
     /// Wait up to this time for the cluster to become healthy
     #[arg(long, value_name = "TIME", value_parser = when::duration)]
     wait: Option<Duration>,
-    /// Fail unless this many brokers are up; a new cluster does not know of brokers that have not registered yet
+    /// Fail unless at least this many brokers are up; a new cluster does not know of brokers that have not registered yet
     #[arg(long, value_name = "COUNT", conflicts_with = "watch")]
     min_brokers: Option<usize>,
-    /// Check again and again, and print a line when the result changes
+    /// Repeat the check at this interval, and print a line when the result changes
     #[arg(
         long,
         value_name = "EVERY",

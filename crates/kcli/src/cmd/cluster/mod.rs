@@ -24,28 +24,28 @@ use crate::output::Report;
 /// Verbs on the cluster.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Its id, controller, brokers and topics
+    /// Show the cluster's ID, controller, brokers and topics
     Info,
-    /// Is all well? Exit code 10 if not
+    /// Check the cluster's health; exit with 10 if it is unhealthy
     #[command(after_help = health::EXAMPLES)]
     Health(health::Health),
-    /// What is wrong or will be, and what to do about it
+    /// Diagnose problems and risks in the cluster, and suggest remedies
     #[command(after_help = doctor::EXAMPLES)]
     Doctor(doctor::Doctor),
-    /// Its id alone
+    /// Print the cluster ID
     Id,
-    /// Features in force, and what the brokers support
+    /// Show the finalized feature levels and the levels that the brokers support
     Features,
-    /// Switch on what a new version brings, once all nodes run it
+    /// Finalize an upgrade: enable the features of a new version once all nodes run it
     #[command(after_help = upgrade::EXAMPLES)]
     Upgrade,
-    /// Restart or upgrade every node, one after the other, without interruption
+    /// Perform a rolling restart or rolling upgrade of all nodes, without downtime
     #[command(after_help = roll::EXAMPLES)]
     Roll(Box<roll::Roll>),
-    /// Add a node, a voter or a disk
+    /// Add a broker, a controller or a disk to the cluster
     #[command(subcommand, after_help = grow::EXAMPLES)]
     Grow(Box<grow::Grow>),
-    /// Give a node that lost its machine or its disk an empty one
+    /// Replace a failed node or disk
     #[command(subcommand, after_help = replace::EXAMPLES)]
     Replace(Box<replace::Replace>),
 }

@@ -33,12 +33,12 @@ use crate::when;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster replace node 2                   the machine of node 2 is gone with its disk
-  kcli cluster replace node 2 --method ssh      the new one is installed already: kcli starts it
+  kcli cluster replace node 2                   node 2 has lost its machine and its disk
+  kcli cluster replace node 2 --method ssh      the new machine is already installed; kcli starts the node
   kcli cluster replace disk 2                   one disk of node 2 has failed
-  kcli cluster replace voter 101                a controller without a broker
+  kcli cluster replace voter 101                a dedicated controller has failed
 
-The new machine gets the id and the name of the former one. What has to run there is printed, ready to paste.";
+The new machine takes over the node ID and host name. kcli prints the commands to run on it.";
 
 /// How long a voter may take to be heard before it counts as lost.
 const HEARD_WITHIN: Duration = Duration::from_secs(4);
@@ -48,21 +48,21 @@ const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 /// What is replaced.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Replace {
-    /// A machine that is gone with its disk, by an empty one
+    /// Replace a node that lost its machine and disk with an empty machine
     Node(Lost),
-    /// A disk, by an empty one
+    /// Replace a failed disk with an empty disk
     Disk(Lost),
-    /// A controller without a broker that is gone with its disk
+    /// Replace a dedicated controller that lost its machine and disk
     Voter(Lost),
 }
 
 /// The node, and how its new machine is reached.
 #[derive(Debug, Args)]
 pub(crate) struct Lost {
-    /// Its id
+    /// The node ID
     #[arg(value_name = "ID")]
     id: i32,
-    /// How long it may take until the node is back and has all its replicas
+    /// How long to wait for the node to rejoin and recover all its replicas
     #[arg(long, value_name = "TIME", default_value = "24h", value_parser = when::duration)]
     wait: Duration,
     #[command(flatten)]

@@ -18,10 +18,10 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster upgrade --dry-run      may it be done? If not: which nodes have to be upgraded first
-  kcli cluster upgrade                asks, and does it
+  kcli cluster upgrade --dry-run      list the nodes that must be upgraded first, if any
+  kcli cluster upgrade                finalize the upgrade, after confirmation
 
-For the end of an upgrade, when every node runs the new version. There is no way back to the former one.";
+Run this last, when every node runs the new version. A downgrade is not possible afterwards.";
 
 /// The features that belong to the version of the servers. Other features are the operator's choice and stay.
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];

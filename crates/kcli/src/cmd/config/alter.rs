@@ -24,14 +24,14 @@ macro_rules! verb_with_values {
         $(#[$doc])*
         #[derive(Debug, Args)]
         pub(crate) struct $name {
-            /// topic/NAME, broker/ID, broker/default for all brokers, or group/NAME
+            /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
             #[arg(
                 value_name = "TYPE/NAME",
                 value_parser = resource::parse,
                 add = ArgValueCompleter::new(complete::resources)
             )]
             resource: Resource,
-            /// Keys and values
+            /// The config names and their values
             #[arg(
                 required = true,
                 value_name = "KEY=VALUE",
@@ -54,29 +54,29 @@ macro_rules! verb_with_values {
 }
 
 verb_with_values! {
-    /// Set keys.
+    /// Set configs.
     Set, Set
 }
 verb_with_values! {
-    /// Add to keys that are lists.
+    /// Append values to list configs.
     Append, Append
 }
 verb_with_values! {
-    /// Take from keys that are lists.
+    /// Remove values from list configs.
     Remove, Subtract
 }
 
-/// Take keys back to their defaults.
+/// Reset configs to their defaults.
 #[derive(Debug, Args)]
 pub(crate) struct Unset {
-    /// topic/NAME, broker/ID, broker/default for all brokers, or group/NAME
+    /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
     #[arg(
         value_name = "TYPE/NAME",
         value_parser = resource::parse,
         add = ArgValueCompleter::new(complete::resources)
     )]
     resource: Resource,
-    /// The keys
+    /// The config names
     #[arg(required = true, value_name = "KEY", add = ArgValueCompleter::new(complete::config_keys))]
     keys: Vec<String>,
 }

@@ -11,20 +11,20 @@ use crate::context::Context;
 use crate::failure::Result;
 use crate::output::{Cell, Fact, Rows, fact};
 
-/// Show what is set, or every key with --all.
+/// Show the configs that are set, or all configs with --all.
 #[derive(Debug, Args)]
 pub(crate) struct Describe {
-    /// topic/NAME, broker/ID, broker/default for all brokers, or group/NAME
+    /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
     #[arg(
         value_name = "TYPE/NAME",
         value_parser = resource::parse,
         add = ArgValueCompleter::new(complete::resources)
     )]
     pub(crate) resource: Resource,
-    /// Every key, also those at their defaults
+    /// Include configs that have their default value
     #[arg(long)]
     pub(crate) all: bool,
-    /// What each key is for
+    /// Show the documentation of each config
     #[arg(long)]
     pub(crate) docs: bool,
 }

@@ -9,17 +9,17 @@ use crate::complete;
 use crate::context::Context;
 use crate::failure::{Failure, Result};
 
-/// Show values of some keys.
+/// Show the values of the named configs.
 #[derive(Debug, Args)]
 pub(crate) struct Get {
-    /// topic/NAME, broker/ID, broker/default for all brokers, or group/NAME
+    /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
     #[arg(
         value_name = "TYPE/NAME",
         value_parser = resource::parse,
         add = ArgValueCompleter::new(complete::resources)
     )]
     resource: Resource,
-    /// The keys; every key if none is given
+    /// The config names [default: all configs]
     #[arg(value_name = "KEY", add = ArgValueCompleter::new(complete::config_keys))]
     keys: Vec<String>,
 }

@@ -15,17 +15,17 @@ pub(crate) use describe::{Describe, describe};
 /// Verbs on settings.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Show values of some keys
+    /// Show the values of the named configs
     Get(get::Get),
-    /// Show what is set, or every key with --all
+    /// Show the configs that are set, or all configs with --all
     Describe(Describe),
-    /// Set keys
+    /// Set configs
     Set(alter::Set),
-    /// Take keys back to their defaults
+    /// Reset configs to their defaults
     Unset(alter::Unset),
-    /// Add to keys that are lists
+    /// Append values to list configs
     Append(alter::Append),
-    /// Take from keys that are lists
+    /// Remove values from list configs
     Remove(alter::Remove),
 }
 

@@ -21,21 +21,21 @@ use crate::topics::property;
 /// How long the group's coordinator may take to answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
-/// Read events. Without a start, only events that arrive from now on.
+/// Consume records from topics. Without a start offset, only new records are read.
 ///
-/// `--timeout` is how long to wait for another event before stopping.
+/// `--timeout` is how long to wait for another record before exiting.
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
-    /// From where
+    /// The topics to consume
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topics: Vec<String>,
-    /// Also from topics of which a part of the name matches
+    /// Also consume the topics in whose name this regular expression finds a match
     #[arg(long, visible_alias = "include", value_name = "RE")]
     pub(super) regex: Option<Regex>,
-    /// From the oldest event that is kept
+    /// Start at the earliest available record
     #[arg(long, conflicts_with = "offset")]
     from_beginning: bool,
-    /// Where to begin: start, end, 42, -10, +10, @TIME, 10:20, :end (see: kcli help offsets)
+    /// The start offset or range: start, end, 42, -10, +10, @TIME, 10:20, :end (see: kcli help offsets)
     #[arg(
         long,
         value_name = "WORD",
@@ -43,10 +43,10 @@ pub(crate) struct Consume {
         add = ArgValueCompleter::new(complete::offsets)
     )]
     offset: Option<String>,
-    /// The last N events of each partition, as --offset -N
+    /// Start at the last N records of each partition; same as --offset -N
     #[arg(long, value_name = "N", conflicts_with_all = ["offset", "from_beginning"])]
     tail: Option<u32>,
-    /// Only these partitions, with commas between
+    /// Consume only these comma-separated partitions
     #[arg(
         short = 'p',
         long = "partition",
@@ -54,56 +54,56 @@ pub(crate) struct Consume {
         value_delimiter = ','
     )]
     pub(super) partitions: Option<Vec<i32>>,
-    /// Stop after so many events
+    /// Exit after this many records
     #[arg(short = 'n', long, value_name = "N")]
     pub(super) max_messages: Option<u64>,
-    /// Stop where the log ends now
+    /// Exit at the current end of each partition
     #[arg(short = 'e', long)]
     pub(super) exit_at_end: bool,
-    /// As --timeout, in milliseconds
+    /// Exit if no record arrives for this many milliseconds; same as --timeout
     #[arg(long, value_name = "MS")]
     timeout_ms: Option<u64>,
-    /// Layout of an event: %k %v %t %p %o %h{..} %d{..} (see: kcli help format)
+    /// The output template for each record: %k %v %t %p %o %h{..} %d{..} (see: kcli help format)
     #[arg(short = 'f', long, value_name = "TEMPLATE", value_parser = Template::parse)]
     format: Option<Template>,
-    /// Only events that match: RE in the value, k:RE in the key, h:NAME=RE in a header
+    /// Print only matching records: RE matches the value, k:RE the key, and h:NAME=RE a header
     #[arg(long, value_name = "RE", value_parser = Grep::parse)]
     pub(super) grep: Vec<Grep>,
-    /// Print keys, too
+    /// Also print each record's key
     #[arg(long)]
     print_key: bool,
-    /// Print headers, too
+    /// Also print each record's headers
     #[arg(long)]
     print_headers: bool,
-    /// Print times, too
+    /// Also print each record's timestamp
     #[arg(long)]
     print_timestamp: bool,
-    /// Print partitions, too
+    /// Also print each record's partition
     #[arg(long)]
     print_partition: bool,
-    /// Print offsets, too
+    /// Also print each record's offset
     #[arg(long)]
     print_offset: bool,
-    /// What the records mean: offsets, for those of `__consumer_offsets`
+    /// Decode the records of an internal topic: offsets for `__consumer_offsets`
     #[arg(long, value_enum, value_name = "WHAT", conflicts_with = "format")]
     decode: Option<Decode>,
-    /// `read_committed` leaves out aborted transactions and waits for open ones [default: `read_uncommitted`]
+    /// The isolation level; `read_committed` skips aborted transactions and waits for open ones [default: `read_uncommitted`]
     #[arg(long, value_name = "LEVEL", value_parser = isolation_level)]
     isolation_level: Option<IsolationLevel>,
     /// Kafka's console consumer properties: print.key, key.separator, line.separator, null.literal, value.deserializer
     #[arg(long = "formatter-property", alias = "property", value_name = "KEY=VALUE", value_parser = property)]
     properties: Vec<(String, String)>,
-    /// Join this group: share the partitions with its other members, go on from its committed offsets, and commit
+    /// Join this consumer group: share the partitions with its members, resume from its committed offsets, and commit offsets
     #[arg(short = 'g', long, value_name = "GROUP")]
     group: Option<String>,
-    /// With --group: whether to commit what was printed
+    /// With --group: whether to commit the offsets of printed records
     #[arg(long, value_name = "BOOL", default_value_t = true, action = ArgAction::Set,
           num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     commit: bool,
-    /// With --group: classic, or consumer, where the broker assigns (KIP-848)
+    /// With --group: the rebalance protocol, classic or consumer (broker-side assignment, KIP-848)
     #[arg(long, value_name = "NAME")]
     group_protocol: Option<String>,
-    /// With --group: an id that stays, so that a restart costs no rebalance
+    /// With --group: the instance ID for static membership, which avoids a rebalance on restart
     #[arg(long, value_name = "ID")]
     group_instance_id: Option<String>,
 }

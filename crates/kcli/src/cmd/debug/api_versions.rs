@@ -9,10 +9,10 @@ use crate::context::Context;
 use crate::failure::Result;
 use crate::output::{Rows, fact};
 
-/// Which requests a broker understands, in which versions.
+/// List the APIs and versions that a broker supports.
 #[derive(Debug, Args)]
 pub(crate) struct ApiVersions {
-    /// Which broker; any if none is given
+    /// The broker to query [default: any broker]
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     broker: Option<i32>,
 }

@@ -15,33 +15,33 @@ use crate::failure::{Failure, Result};
 use crate::output::{Cell, Column, Fact, Format, Report, Rows, Table, fact, note};
 use crate::{bytes_text, group_records, when};
 
-/// Show the batches of segment files, without a broker.
+/// Print the record batches of log segment files, without a broker.
 #[derive(Debug, Args)]
 pub(crate) struct DumpLog {
-    /// Segment files: 00000000000000000000.log. Or .txnindex files, for their aborted transactions
+    /// Segment files, such as 00000000000000000000.log, or .txnindex files to list their aborted transactions
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The records of each batch, too
+    /// Also print the records of each batch
     #[arg(long, visible_alias = "print-data-log")]
     records: bool,
-    /// What the records mean: offsets, for those of `__consumer_offsets`; transactions, for those of
-    /// `__transaction_state`. Shows them as --records does
+    /// Decode the records of an internal topic: offsets for `__consumer_offsets`, transactions for `__transaction_state`.
+    /// Implies --records
     #[arg(long, value_enum, value_name = "WHAT")]
     decode: Option<Decode>,
-    /// Kafka's --decode offsets
+    /// Kafka's spelling of --decode offsets
     #[arg(long, hide = true)]
     offsets_decoder: bool,
-    /// Kafka's --decode transactions
+    /// Kafka's spelling of --decode transactions
     #[arg(long, hide = true)]
     transaction_log_decoder: bool,
-    /// Export the committed records for `kcli produce --json-lines`. Leaves out and counts aborted, open and deleted
-    /// records. Prints nothing if a file is damaged
+    /// Export the committed records for `kcli produce --json-lines`. Aborted, uncommitted and deleted records are skipped and
+    /// counted. Nothing is printed if a file is corrupt
     #[arg(long, conflicts_with_all = ["records", "decode", "offsets_decoder", "transaction_log_decoder"])]
     events: bool,
-    /// Compare checksums, and read every record even if it is not shown
+    /// Verify checksums, and parse every record even if it is not printed
     #[arg(long)]
     verify: bool,
-    /// At most so many batches of each file
+    /// Print at most this many batches of each file
     #[arg(short = 'n', long, value_name = "N")]
     max_batches: Option<usize>,
 }
@@ -49,10 +49,10 @@ pub(crate) struct DumpLog {
 /// The values of `--decode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Decode {
-    /// Committed offsets and groups.
+    /// Committed offsets and group metadata.
     #[value(alias = "groups")]
     Offsets,
-    /// The states of transactions.
+    /// Transaction states.
     Transactions,
 }
 

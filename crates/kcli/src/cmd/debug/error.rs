@@ -8,10 +8,10 @@ use crate::failure::{Failure, Result};
 use crate::nearest::did_you_mean;
 use crate::output::{Rows, fact};
 
-/// What a Kafka error code means.
+/// Look up Kafka error codes by number or name.
 #[derive(Debug, Args)]
 pub(crate) struct Lookup {
-    /// Numbers or names; all if none is given
+    /// Error codes or names [default: all errors]
     #[arg(value_name = "CODE|NAME", allow_negative_numbers = true)]
     codes: Vec<String>,
 }

@@ -20,15 +20,15 @@ use crate::failure::Result;
 /// Commands that show protocol and storage details.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// What a Kafka error code means
+    /// Look up Kafka error codes by number or name
     Error(error::Lookup),
-    /// Test from here every address that the brokers advertise
+    /// Test the connection from this machine to every advertised listener
     Listeners,
-    /// Which requests a broker understands, in which versions
+    /// List the APIs and versions that a broker supports
     ApiVersions(api_versions::ApiVersions),
-    /// Show the batches of segment files, without a broker
+    /// Print the record batches of log segment files, without a broker
     DumpLog(dump_log::DumpLog),
-    /// Collect what helps to answer a question in one file, without secrets
+    /// Collect a support bundle of diagnostic information, without secrets
     #[command(after_help = bundle::EXAMPLES)]
     Bundle(bundle::Bundle),
 }

@@ -27,21 +27,21 @@ pub(crate) use secure::{login_for, login_hint};
 /// Verbs on it.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Start a cluster or its stopped nodes, or change its options
+    /// Start a local cluster or its stopped nodes, or change its options
     Start(start::Start),
-    /// Which nodes are up? Exit code 10 if a node is down
+    /// Show which nodes are running; exit with 10 if a node is down
     Status(Place),
-    /// Kill a node without warning
+    /// Kill a node without a controlled shutdown
     Kill(verbs::Kill),
-    /// Make a node hang (SIGSTOP)
+    /// Suspend a node's process (SIGSTOP)
     Pause(verbs::OneNode),
-    /// Let a paused node go on (SIGCONT)
+    /// Resume a paused node (SIGCONT)
     Resume(verbs::OneNode),
-    /// Ask a node, or all of them, to stop, and wait
+    /// Shut down one node or all nodes gracefully, and wait for them to exit
     Stop(verbs::Stop),
-    /// Start a node again, after stopping it if it is up
+    /// Restart a node, or start it if it is down
     Restart(verbs::Restart),
-    /// Kill all nodes and delete everything they have written
+    /// Kill all nodes and delete all their data
     Wipe(Place),
 }
 

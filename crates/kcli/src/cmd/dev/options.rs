@@ -24,7 +24,7 @@ pub(super) struct ClusterOptions {
     /// Port of the first broker; the other brokers follow, and controller listeners are 100 higher [default: 9092]
     #[arg(long, value_name = "PORT")]
     pub(super) base_port: Option<u16>,
-    /// Set a key of server.properties on all nodes; may be repeated. An existing cluster is restarted with it
+    /// Set a server.properties config on all nodes; may be repeated. An existing cluster is restarted with it
     #[arg(short = 'c', long = "config", value_name = "KEY=VALUE", value_parser = config_value)]
     pub(super) configs: Vec<(String, String)>,
     /// Enable TLS, SASL and ACLs, as `kcli security init` does; only for a new cluster

@@ -10,7 +10,7 @@ use crate::failure::{Failure, Result};
 /// Where the cluster's files are.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct Place {
-    /// Its folder [default: `KCLI_DEV_DIR`, or raudal/dev among the user's state]
+    /// The dev cluster's directory [default: `KCLI_DEV_DIR`, or raudal/dev in `XDG_STATE_HOME` or ~/.local/state]
     #[arg(long, value_name = "FOLDER")]
     pub(crate) dir: Option<PathBuf>,
 }

@@ -18,8 +18,8 @@ use crate::failure::Result;
 pub(crate) struct Start {
     #[command(flatten)]
     options: ClusterOptions,
-    /// The server's binary, if it is neither beside kcli nor on the PATH. A cluster that is there already uses it from the
-    /// next start of each node
+    /// The server binary, if it is neither next to kcli nor on the PATH. In an existing cluster, each node uses it from its
+    /// next start
     #[arg(long, value_name = "FILE")]
     raudal: Option<PathBuf>,
     #[command(flatten)]

@@ -19,39 +19,39 @@ const SIGNAL_PATIENCE: Duration = Duration::from_secs(10);
 /// One node.
 #[derive(Debug, Args)]
 pub(crate) struct OneNode {
-    /// Its id
+    /// The node ID
     #[arg(value_name = "NODE")]
     node: i32,
     #[command(flatten)]
     place: Place,
 }
 
-/// Kill a node without warning.
+/// Kill a node without a controlled shutdown.
 #[derive(Debug, Args)]
 pub(crate) struct Kill {
     #[command(flatten)]
     node: OneNode,
-    /// With another signal: KILL, TERM, INT, QUIT, HUP, STOP or CONT
+    /// The signal to send: KILL, TERM, INT, QUIT, HUP, STOP or CONT
     #[arg(long, value_name = "SIGNAL", default_value = "KILL", value_parser = signal)]
     signal: Signal,
 }
 
-/// Ask a node, or all of them, to stop.
+/// Shut down one node or all nodes gracefully.
 #[derive(Debug, Args)]
 pub(crate) struct Stop {
-    /// Its id; all, if none is given
+    /// The node ID [default: all nodes]
     #[arg(value_name = "NODE")]
     node: Option<i32>,
     #[command(flatten)]
     place: Place,
 }
 
-/// Start a node again.
+/// Restart a node.
 #[derive(Debug, Args)]
 pub(crate) struct Restart {
     #[command(flatten)]
     node: OneNode,
-    /// Do not wait until the cluster is well again
+    /// Do not wait for the cluster to become healthy
     #[arg(long)]
     no_wait: bool,
 }

@@ -16,20 +16,19 @@ use crate::when;
 /// The load of a drill.
 #[derive(Debug, Clone, Args)]
 pub(super) struct LoadArgs {
-    /// The topic to write to; the drill's records stay in it [default: one of the drill's own, deleted
-    /// after it]
+    /// The topic to produce to; the drill's records remain in it [default: a temporary topic, deleted after the drill]
     #[arg(long, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topic: Option<String>,
-    /// Records a second
+    /// The number of records to produce per second
     #[arg(long, value_name = "N[/s]", default_value = "500", value_parser = rate)]
     pub(super) rate: f64,
-    /// How large each record is: 100, 10KiB
+    /// The size of each record, such as 100 or 10KiB
     #[arg(long, value_name = "SIZE", default_value_t = 100, value_parser = size_argument)]
     pub(super) size: usize,
-    /// Which replicas must have a record: all in sync, the leader (1), or none (0)
+    /// The producer's acks: all in-sync replicas (all), the leader (1) or none (0)
     #[arg(long, value_name = "all|1|0", default_value = "all", value_parser = acks)]
     pub(super) acks: Acks,
-    /// Keep a report: F.json for programs and `drill verify`, F.html for people
+    /// Write a report: a .json file for programs and `drill verify`, or an .html file for reading
     #[arg(long = "report", value_name = "FILE")]
     pub(super) reports: Vec<PathBuf>,
 }

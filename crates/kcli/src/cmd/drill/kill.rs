@@ -29,26 +29,26 @@ use crate::output::note;
 /// How long replicas may take to get back in sync after a node was restored.
 const HEAL_PATIENCE: Duration = Duration::from_secs(120);
 
-/// Strike a node down while records are written, and count what is lost.
+/// Inject a node failure while producing, and count the lost records.
 #[derive(Debug, Args)]
 pub(crate) struct Kill {
     #[command(flatten)]
     load: LoadArgs,
     #[command(flatten)]
     method: MethodArgs,
-    /// Which node: leader, controller, both, follower, broker:N or random
+    /// The node to fail: leader, controller, both, follower, broker:N or random
     #[arg(long, value_name = "WHOM", default_value = "leader", value_parser = Target::parse)]
     target: Target,
-    /// How
+    /// The kind of fault to inject
     #[arg(long, value_enum, value_name = "HOW", default_value = "kill9")]
     mode: Mode,
-    /// How long records are written in all
+    /// The total time for which records are produced
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     duration: Duration,
-    /// How long before the strike [default: 5s, at most a quarter of --duration]
+    /// How long to produce before the fault [default: 5s, at most a quarter of --duration]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     before: Option<Duration>,
-    /// Bring the node back half-way through the rest, and wait until its replicas are in sync
+    /// Restore the node halfway between the fault and the end, and wait until its replicas are in sync
     #[arg(long)]
     restore: bool,
 }

@@ -41,11 +41,11 @@ use crate::failure::Result;
 /// The drills.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Strike a node down while records are written, and count what is lost
+    /// Inject a node failure while producing, and count the lost records
     Kill(Box<kill::Kill>),
-    /// Stop and start one broker after the other while records are written
+    /// Restart the brokers one at a time while producing
     RollingRestart(Box<rolling::Rolling>),
-    /// Read back what an earlier drill had acknowledged, by its report
+    /// Verify that the records acknowledged in an earlier drill can still be read
     Verify(verify::Verify),
 }
 

@@ -29,7 +29,7 @@ const CALM: Duration = Duration::from_secs(3);
 /// How long a broker may take to get back in sync.
 const HEAL_PATIENCE: Duration = Duration::from_secs(180);
 
-/// Stop and start one broker after the other while records are written.
+/// Restart the brokers one at a time while producing.
 #[derive(Debug, Args)]
 pub(crate) struct Rolling {
     #[command(flatten)]

@@ -21,10 +21,10 @@ use crate::failure::{Failure, Result};
 use crate::output::{Page, Report, note};
 use crate::text_file::{self, NotUnicode};
 
-/// Read back what an earlier drill had acknowledged, by its report.
+/// Verify that the records acknowledged in an earlier drill can still be read.
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
-    /// The report that `drill … --report F.json` wrote
+    /// The JSON report written by `drill … --report F.json`
     #[arg(value_name = "F.json")]
     report: PathBuf,
     #[command(flatten)]

@@ -19,50 +19,50 @@ const EXAMPLES: &str = "\
 Examples:
   kcli events --since @-10m                      the last ten minutes
   kcli events --since @2026-01-31T03:00 --until @2026-01-31T03:30
-  kcli events --follow                           as they happen
+  kcli events --follow                           print new events as they occur
   kcli events --about broker/2                   also topic/NAME, partition/NAME-0, user/NAME
   kcli events --kind leaderElected,isrShrunk
 
 The table summarizes the events in partitions of internal topics. To list each one,
 use -o wide, -o json or --about topic/__consumer_offsets.
 
-These are events of the cluster itself. `kcli consume` reads the records of topics.";
+These are cluster events. To read the records of a topic, use `kcli consume`.";
 
 const HISTORY_EXAMPLES: &str = "\
 Examples:
-  kcli history topic/cities      created, configured, grown, moved, deleted: when and by whom
-  kcli history broker/default    configs of all brokers
+  kcli history topic/cities      creation, config changes, new partitions, reassignments, deletion
+  kcli history broker/default    changes to the default configs of all brokers
   kcli history user/ana
-  kcli history acl               all of a kind; also quota, token, feature, controller
+  kcli history acl               all ACL changes; also quota, token, feature, controller
 
-`kcli topic describe cities --at @TIME` shows what a topic looked like.";
+`kcli topic describe cities --at @TIME` shows the state of a topic at an earlier time.";
 
 /// A table requests this many events beyond `--limit`, which counts its rows, because events of internal topics share
 /// rows. One restart of a broker causes a few hundred of those.
 const FOLDED_EVENTS_MAX: usize = 2_000;
 
-/// What happened in the cluster: elections, fencing, replicas out of sync, changes.
+/// List cluster events: elections, fencing, ISR changes and administrative changes.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Events {
     #[command(flatten)]
     span: Span,
-    /// Go on with new ones as they happen
+    /// Keep running and print new events as they occur
     #[arg(short, long, conflicts_with = "until")]
     follow: bool,
-    /// Only those about this, as topic/NAME or broker/ID; or about any of a kind, as broker
+    /// Show only events about this resource, such as topic/NAME or broker/ID, or about a resource type, such as broker
     #[arg(long, value_name = "TYPE/NAME", value_parser = words::about, add = ArgValueCompleter::new(complete::resources))]
     about: Option<String>,
-    /// Only those with these codes, as leaderElected
+    /// Show only events with these comma-separated codes, such as leaderElected
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = words::code)]
     kind: Vec<Code>,
 }
 
-/// Who changed a topic, a broker, a user or anything else: when, and from what to what.
+/// Show the change history of a resource: who changed what, and when.
 #[derive(Debug, Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
 pub(crate) struct History {
-    /// topic/NAME, broker/ID, broker/default, group/NAME, user/NAME; or a kind alone, as acl
+    /// The resource (topic/NAME, broker/ID, broker/default, group/NAME, user/NAME), or a resource type such as acl
     #[arg(value_name = "TYPE/NAME", value_parser = words::about, add = ArgValueCompleter::new(complete::resources))]
     resource: String,
     #[command(flatten)]
@@ -71,13 +71,13 @@ pub(crate) struct History {
 
 #[derive(Debug, Args)]
 struct Span {
-    /// Only after this time, as @-10m or @2026-01-31T03:00
+    /// Show only entries after this time, such as @-10m or @2026-01-31T03:00
     #[arg(long, value_name = "@TIME", value_parser = words::moment, allow_hyphen_values = true)]
     since: Option<TimestampMs>,
-    /// Only up to this time
+    /// Show only entries up to this time
     #[arg(long, value_name = "@TIME", value_parser = words::moment, allow_hyphen_values = true)]
     until: Option<TimestampMs>,
-    /// Only so many, the newest
+    /// Show at most this many of the most recent entries
     #[arg(short = 'n', long, value_name = "COUNT", default_value_t = 1000, value_parser = words::limit)]
     limit: usize,
 }

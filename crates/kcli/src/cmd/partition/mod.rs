@@ -16,6 +16,7 @@ pub(crate) mod unthrottle;
 
 use clap::Subcommand;
 
+pub(crate) use self::r#move::Move;
 use crate::context::Context;
 use crate::failure::Result;
 

@@ -2,7 +2,7 @@
 
 mod ask;
 mod files;
-mod schema;
+pub(crate) mod schema;
 mod settings;
 mod subject;
 

@@ -15,22 +15,22 @@ use crate::when;
 /// The largest file that is looked at to tell one upgrade from another.
 const FILE_BYTES_MAX: u64 = 4 << 30;
 
-/// Restart or upgrade every node, one after the other, without interruption.
+/// Perform a rolling restart or rolling upgrade of all nodes, without downtime.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct Roll {
-    /// What installs the new version on a machine, while its node is stopped; {id} and {host} are filled in
+    /// The command that installs the new version on each machine while its node is stopped; {id} and {host} are substituted
     #[arg(long, value_name = "COMMAND")]
     pub(super) upgrade: Option<String>,
-    /// A file that the upgrade needs: copied to the home folder on each machine, where --upgrade runs
+    /// Copy this file to the home directory on each machine, where the --upgrade command runs
     #[arg(long = "copy", value_name = "FILE", requires = "upgrade")]
     pub(super) copies: Vec<PathBuf>,
-    /// The server's new binary (dev)
+    /// The new server binary (for --method dev)
     #[arg(long, value_name = "FILE")]
     pub(super) raudal: Option<PathBuf>,
-    /// Only these nodes
+    /// Restart only these nodes, given as comma-separated IDs
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     pub(super) only: Vec<i32>,
-    /// How long each step of a node may take, and how long it may take to be in sync again
+    /// The timeout for each step on a node, and for the node to get back in sync
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = when::duration)]
     pub(super) wait: Duration,
     #[command(flatten)]

@@ -37,14 +37,14 @@ use inspect::Look;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli cluster roll --method ssh                  restart every node, one after the other
+  kcli cluster roll --method ssh                  restart all nodes, one at a time
   kcli cluster roll --method ssh --host admin@{host} --copy raudal.deb \\
       --upgrade 'sudo apt-get install -y ./raudal.deb'
-  kcli cluster roll --method ssh --only 2         only this node
-  kcli cluster roll --raudal target/quick/raudal  the cluster of `kcli dev start`, with another server
+  kcli cluster roll --method ssh --only 2         restart only node 2
+  kcli cluster roll --raudal target/quick/raudal  upgrade the `kcli dev` cluster to another binary
 
-It stops by itself when something is wrong, and when Ctrl-C comes, after the node that it is at. The same
-command goes on where it was, from any machine. --dry-run shows the plan.";
+The roll stops if it detects a problem. On Ctrl-C, it stops after the current node. To resume, run the
+same command again, from any machine. --dry-run shows the plan.";
 
 /// Shows the plan and asks, then takes node after node.
 pub(super) async fn run(roll: Roll, context: &Context) -> Result {

@@ -24,16 +24,16 @@ use crate::output::{Rows, fact};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli debug bundle                             raudal-debug-….zip in this folder
-  sudo kcli debug bundle /tmp/bundle.zip        with the service's log, which is not for everyone";
+  kcli debug bundle                             write raudal-debug-….zip in the current directory
+  sudo kcli debug bundle /tmp/bundle.zip        include the service's log, which needs privileges";
 
-/// Collect what helps to answer a question: the cluster's state, this machine's facts, settings and logs, without secrets.
+/// Collect a support bundle: cluster state, system information, configs and logs, without secrets.
 #[derive(Debug, Args)]
 pub(crate) struct Bundle {
-    /// The new file [default: one with the time in its name]
+    /// The file to create [default: a name with a timestamp]
     #[arg(value_name = "FILE.zip")]
     file: Option<PathBuf>,
-    /// The configuration of a server on this machine, if it is not the installed one
+    /// The configuration file of a server on this machine, if it is not the installed one
     #[arg(long, value_name = "server.properties")]
     config: Vec<PathBuf>,
 }

@@ -24,33 +24,33 @@ const COMMAND_MAX: Duration = Duration::from_secs(120);
 /// `--method`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Kind {
-    /// The cluster that `kcli dev start` made
+    /// Control the local cluster created by `kcli dev start`
     Dev,
-    /// A process of this machine, by --pid
+    /// Signal the local process given by --pid
     Signal,
-    /// ssh to the node's machine
+    /// Connect to the node's machine with ssh
     Ssh,
-    /// gcloud compute ssh to the node's machine
+    /// Connect to the node's machine with gcloud compute ssh
     Gcloud,
-    /// You do it; the drill says what and waits
+    /// Print each step and wait for you to perform it
     Manual,
 }
 
 /// The options that choose a method.
 #[derive(Debug, Clone, Args)]
 pub(super) struct MethodArgs {
-    /// How the node is reached [default: dev, if the cluster was made by `kcli dev start`]
+    /// How to reach the node [default: dev, if the cluster was created by `kcli dev start`]
     #[arg(long, value_enum, value_name = "METHOD")]
     method: Option<Kind>,
     #[command(flatten)]
     pub(super) machines: MachineArgs,
-    /// The process to strike (signal)
+    /// The process to signal (for --method signal)
     #[arg(long, value_name = "PID")]
     pid: Option<i32>,
-    /// The command that strikes, instead of the usual one; {id} and {host} are filled in
+    /// A custom command that injects the fault; {id} and {host} are substituted
     #[arg(long, value_name = "COMMAND")]
     command: Option<String>,
-    /// The command that restores it, instead of the usual one
+    /// A custom command that restores the node
     #[arg(long, value_name = "COMMAND")]
     restore_command: Option<String>,
 }

@@ -5,13 +5,13 @@ use clap::ValueEnum;
 /// `--mode`: how a node is struck.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Mode {
-    /// SIGKILL: it ends in the middle of whatever it does
+    /// SIGKILL: the process ends immediately
     Kill9,
-    /// SIGTERM: it is asked to stop, and hands over first
+    /// SIGTERM: a controlled shutdown, which transfers leaderships first
     Term,
-    /// As term; where a supervisor runs it, the supervisor stops it and leaves it stopped
+    /// Like term, but a supervised node is stopped through its supervisor and stays stopped
     Stop,
-    /// SIGSTOP: it hangs, and its connections stay open
+    /// SIGSTOP: the process hangs, and its connections stay open
     Pause,
 }
 
