@@ -8,9 +8,9 @@ use crate::failure::EXIT_CODES;
 
 /// A Kafka-compatible broker.
 ///
-/// Without a file it is a single node on localhost:9092 that keeps its data under ./data. Keys may
-/// also come from `KAFKA_*` environment variables, named as in Kafka's container image; overrides go
-/// before both.
+/// Without a configuration file, Raudal runs as a single node on localhost:9092 and stores its data in ./data.
+/// Configuration keys can also be set with `KAFKA_*` environment variables, named as in Kafka's container image.
+/// Overrides on the command line take precedence over both.
 #[derive(Debug, Parser)]
 #[command(name = "raudal", version, after_help = EXIT_CODES, args_conflicts_with_subcommands = true)]
 pub(crate) struct Cli {
@@ -23,12 +23,12 @@ pub(crate) struct Cli {
 /// Starts the node and stays in the foreground.
 #[derive(Debug, Args)]
 pub(crate) struct Run {
-    /// The configuration, in Kafka's own words
+    /// The configuration file, with Kafka's configuration keys
     #[arg(value_name = "server.properties")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) overrides: Overrides,
-    /// How log lines look; the variable `RUST_LOG` chooses which
+    /// The log format. The environment variable `RUST_LOG` sets the log level and filters
     #[arg(long, value_enum, default_value_t, env = "RAUDAL_LOG_FORMAT")]
     pub(crate) log_format: LogFormat,
 }
@@ -36,7 +36,7 @@ pub(crate) struct Run {
 /// Keys given on the command line.
 #[derive(Debug, Args)]
 pub(crate) struct Overrides {
-    /// Set a key, whatever the file and the environment say; may be repeated
+    /// Set a configuration key, overriding the file and the environment; may be repeated
     #[arg(long = "override", value_name = "key=value")]
     pub(crate) overrides: Vec<String>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct Overrides {
 /// How log lines look.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
-    /// For people
+    /// Human-readable text
     #[default]
     Text,
     /// One JSON object per line
@@ -53,39 +53,40 @@ pub(crate) enum LogFormat {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Prepare the data directories of a node
+    /// Format the data directories of a node
     Format(Format),
-    /// Take over the data directories of a stopped Apache Kafka
+    /// Adopt the data directories of a stopped Apache Kafka node, in place
     Adopt(Adopt),
-    /// Write the cluster's metadata into a file
+    /// Back up the cluster metadata to a file
     Backup(Backup),
-    /// Say what is wrong with a configuration, without starting anything
+    /// Validate a configuration file without starting the node
     CheckConfig(CheckConfig),
 }
 
-/// Prepares the data directories of a node.
+/// Formats the data directories of a node.
 #[derive(Debug, Args)]
 pub(crate) struct Format {
-    /// The node's configuration
+    /// The node's configuration file
     #[arg(short, long, value_name = "server.properties")]
     pub(crate) config: PathBuf,
     #[command(flatten)]
     pub(crate) overrides: Overrides,
-    /// The cluster the node will belong to, the same on every node; else the variable `CLUSTER_ID` says it,
-    /// else it is chosen at random
+    /// The cluster ID, which must be the same on every node. The default is the environment variable `CLUSTER_ID`,
+    /// or else a random ID
     #[arg(short = 't', long, value_name = "id")]
     pub(crate) cluster_id: Option<String>,
-    /// Let a user log in with SCRAM from the start, as
-    /// 'SCRAM-SHA-512=[name=alice,password=her-password]'; also iterations=, salt= and saltedpassword=, as for Kafka.
-    /// Others can read command lines: @FILE reads such lines from a file, - from standard input. May be repeated; give
-    /// all controllers the same
+    /// Add an initial SASL/SCRAM user, as 'SCRAM-SHA-512=[name=alice,password=her-password]'. As in Kafka,
+    /// iterations=, salt= and saltedpassword= are also accepted. Because other users can see command lines, @FILE
+    /// reads such lines from a file, and - reads them from standard input. May be repeated; give every controller
+    /// the same users
     #[arg(short = 'S', long, value_name = "user")]
     pub(crate) add_scram: Vec<String>,
-    /// Bring back a cluster whose controllers have lost their disks, from a file of `raudal backup`. Run it on all of
-    /// them: the first one in controller.quorum.voters gets the metadata, and the others a vote
+    /// Restore the metadata from a `raudal backup` file after the controllers have lost their disks. Run it on
+    /// every controller: the first one in controller.quorum.voters receives the metadata, and the others are
+    /// formatted as voters
     #[arg(long, value_name = "FILE", conflicts_with_all = ["add_scram", "ignore_formatted", "initial_controllers"])]
     pub(crate) restore: Option<PathBuf>,
-    /// Leave directories alone that are formatted already
+    /// Skip directories that are already formatted
     #[arg(short = 'g', long)]
     pub(crate) ignore_formatted: bool,
     #[command(flatten)]
@@ -97,62 +98,63 @@ pub(crate) struct Format {
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(crate) struct Founding {
-    /// This controller begins a cluster as its only voter; others may be added later
+    /// Start a new cluster with this controller as its only voter; more voters can be added later
     #[arg(short = 's', long)]
     pub(crate) standalone: bool,
-    /// This controller is one of the first voters, all of which are listed here
+    /// The complete list of initial voters, which includes this controller
     #[arg(short = 'I', long, value_name = "id@host:port:directory-id,...")]
     pub(crate) initial_controllers: Option<String>,
-    /// This node joins a cluster that exists
+    /// Format this node to join an existing cluster
     #[arg(short = 'N', long)]
     pub(crate) no_initial_controllers: bool,
 }
 
-/// Takes over the data directories of a stopped Apache Kafka, in place.
+/// Adopts the data directories of a stopped Apache Kafka node, in place.
 ///
-/// Run it on every node of the cluster, each with the configuration that Kafka had there, and then start them. It reads
-/// and verifies everything before it changes anything. If it is interrupted, run it again.
+/// Run it on every node of the cluster with that node's Kafka configuration, and then start the nodes. It reads and
+/// verifies all data before it changes anything. If it is interrupted, run it again.
 #[derive(Debug, Args)]
 pub(crate) struct Adopt {
-    /// The node's configuration
+    /// The node's configuration file
     #[arg(short, long, value_name = "server.properties")]
     pub(crate) config: PathBuf,
     #[command(flatten)]
     pub(crate) overrides: Overrides,
-    /// Only say what would be adopted and what stands in the way, and change nothing
+    /// Report what would be adopted and what blocks the adoption, without changing anything
     #[arg(long)]
     pub(crate) check: bool,
-    /// Kafka's process was killed on this machine, which has run ever since. Without it, logs that Kafka has not closed
-    /// may have lost their ends, and do not lead
+    /// Declare that Kafka's process was killed and that this machine has kept running since. Without this option,
+    /// logs that Kafka did not close cleanly may have lost their last records, so their replicas are not elected
+    /// leader
     #[arg(long)]
     pub(crate) killed: bool,
 }
 
-/// Writes the metadata of the running cluster into a file.
+/// Backs up the metadata of the running cluster to a file.
 ///
-/// Records are not in it: brokers keep them. The file is whole or not there, and only its owner can read it, because
-/// passwords are checked with what it has. `raudal format --restore` brings it back.
+/// The backup contains no records; those stay on the brokers. The file is written atomically, and only its owner
+/// can read it, because it contains credentials. Restore it with `raudal format --restore`.
 #[derive(Debug, Args)]
 pub(crate) struct Backup {
-    /// The configuration of the node beside which this runs
+    /// The configuration file of the node on this machine
     #[arg(short, long, value_name = "server.properties")]
     pub(crate) config: PathBuf,
     #[command(flatten)]
     pub(crate) overrides: Overrides,
-    /// Take what this controller has on its disk, for a cluster that has lost most of its controllers. The last changes
-    /// may be missing: the backup is dated by the controller's last write. Of several backups, the one with the highest
-    /// metadata offset is the newest
+    /// Read the metadata from this controller's disk, for a cluster that has lost a majority of its controllers.
+    /// The latest changes may be missing, and the backup is dated by the controller's last write. Of several
+    /// backups, the one with the highest metadata offset is the newest
     #[arg(long)]
     pub(crate) from_disk: bool,
-    /// The new file; in a folder, the backup gets a name with the time
+    /// The backup file to create, or a directory in which to create a file with a timestamped name
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
 }
 
-/// Says what is wrong with a configuration.
+/// Validates a configuration file.
 #[derive(Debug, Args)]
 pub(crate) struct CheckConfig {
-    /// The configuration to look at
+    /// The configuration file to validate
     #[arg(value_name = "server.properties")]
     pub(crate) file: PathBuf,
     #[command(flatten)]

@@ -25,40 +25,40 @@ const ZSH_FIRST_TAB: &[u8] =
 /// What can be written.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// A completion script: topics and config keys are looked up as you type
+    /// Generate a shell completion script that also completes topic names and config keys
     #[command(
         after_help = "bash:  kcli generate completions bash > /etc/bash_completion.d/kcli\n\
                       zsh:   kcli generate completions zsh > \"${fpath[1]}/_kcli\"\n\
                       fish:  kcli generate completions fish > ~/.config/fish/completions/kcli.fish"
     )]
     Completions {
-        /// For which shell
+        /// The shell to generate the script for
         shell: ShellName,
         /// Complete only commands and options, without running kcli while you type
         #[arg(long = "static")]
         is_static: bool,
     },
-    /// Man pages: to standard output, or one file for each command
+    /// Generate man pages, to standard output or as one file per command
     Man {
-        /// Where to put the files
+        /// Write the files to this directory
         #[arg(long, value_name = "DIRECTORY")]
         dir: Option<PathBuf>,
     },
-    /// Dashboards for Grafana: one to standard output, or files in a folder
+    /// Generate Grafana dashboards, one to standard output or as files in a directory
     Grafana {
-        /// Which one; without it, all
+        /// The dashboard to generate [default: all]
         #[arg(value_parser = monitoring::board_names(), required_unless_present = "dir")]
         dashboard: Option<String>,
-        /// Where to put the files
+        /// Write the files to this directory
         #[arg(long, value_name = "DIRECTORY")]
         dir: Option<PathBuf>,
     },
-    /// Alert rules for Prometheus, to standard output
+    /// Generate Prometheus alerting rules to standard output
     PrometheusRules {
-        /// The jobs that scrape Raudal, one for each cluster
+        /// The Prometheus jobs that scrape Raudal, one job per cluster
         #[arg(long, value_name = "REGEX", default_value = monitoring::JOBS)]
         jobs: String,
-        /// Where readers of an alert find Raudal's page about monitoring
+        /// The URL of Raudal's monitoring page, to which the alerts link for their runbooks
         #[arg(long, value_name = "URL", default_value = monitoring::RUNBOOKS)]
         runbooks: String,
     },

@@ -8,10 +8,10 @@ use crate::nearest::did_you_mean;
 use crate::output::write_stdout;
 use crate::{offset_spec, template};
 
-/// Help on a command, or a page: exit-codes, format, offsets.
+/// Show the help of a command, or a help page: exit-codes, format or offsets.
 #[derive(Debug, Args)]
 pub(crate) struct Help {
-    /// A page, or the words of a command
+    /// A help page, or a command such as `topic create`
     #[arg(value_name = "PAGE | COMMAND")]
     words: Vec<String>,
 }

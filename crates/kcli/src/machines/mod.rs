@@ -23,22 +23,23 @@ pub(crate) const SERVICE: &str = "raudal";
 pub(crate) struct MachineArgs {
     #[command(flatten)]
     pub(crate) place: dev::Place,
-    /// Host to ssh to; {id} and {host} are filled in [default: the host the broker advertises]
+    /// The SSH host, in which {id} and {host} are substituted [default: the broker's advertised host]
     #[arg(long, value_name = "[USER@]HOST")]
     pub(crate) host: Option<String>,
-    /// The name of the machine (gcloud); {id} is filled in
+    /// The VM instance name (gcloud), in which {id} is substituted
     #[arg(long, value_name = "NAME")]
     pub(crate) instance: Option<String>,
-    /// Its zone (gcloud); {rack} is replaced by broker.rack. Looked up if omitted, or if a node has no rack
+    /// The instance's zone (gcloud), in which {rack} is replaced by broker.rack. Looked up if omitted, or if a node
+    /// has no rack
     #[arg(long, value_name = "ZONE")]
     pub(crate) zone: Option<String>,
-    /// Its project (gcloud)
+    /// The instance's project (gcloud)
     #[arg(long, value_name = "PROJECT")]
     pub(crate) project: Option<String>,
-    /// Go through Google's Identity-Aware Proxy, where a firewall lets only that one in (gcloud)
+    /// Connect through Google's Identity-Aware Proxy, for firewalls that allow no other access (gcloud)
     #[arg(long)]
     pub(crate) iap: bool,
-    /// The node's service there, if it is not raudal or several nodes share a machine; {id} is filled in
+    /// The node's service name, if it is not raudal or several nodes share a machine; {id} is substituted
     #[arg(long, value_name = "NAME")]
     pub(crate) service: Option<String>,
     /// The zones that [`Self::look_up_zones`] has found, by node id.

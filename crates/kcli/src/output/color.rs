@@ -5,12 +5,12 @@ use std::io::IsTerminal as _;
 /// `--color`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub(crate) enum ColorChoice {
-    /// On a terminal, unless `NO_COLOR` is set; `CLICOLOR_FORCE` forces it.
+    /// Use color on a terminal, unless `NO_COLOR` is set. `CLICOLOR_FORCE` forces color.
     #[default]
     Auto,
-    /// Always.
+    /// Always use color.
     Always,
-    /// Never.
+    /// Never use color.
     Never,
 }
 

@@ -9,12 +9,12 @@ use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 
-/// Delete groups with all their offsets. They must have no members.
+/// Delete consumer groups and all their committed offsets. The groups must have no members.
 #[derive(Debug, Args)]
 pub(crate) struct Delete {
     #[command(flatten)]
     groups: Groups,
-    /// Do not complain about groups that do not exist
+    /// Do not fail if a group does not exist
     #[arg(long)]
     if_exists: bool,
 }

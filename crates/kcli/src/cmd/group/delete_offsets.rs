@@ -12,16 +12,16 @@ use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 
-/// Delete offsets that a group has committed, of topics it does not read now.
+/// Delete a group's committed offsets for topics that it is not consuming.
 #[derive(Debug, Args)]
 pub(crate) struct DeleteOffsets {
-    /// The group
+    /// The group ID
     #[arg(value_name = "GROUP", add = ArgValueCompleter::new(complete::groups))]
     group: Option<String>,
     /// Kafka's option for the group
     #[arg(long = "group", value_name = "GROUP", hide = true)]
     kafkas: Option<String>,
-    /// A topic, or some of its partitions; as often as needed
+    /// A topic, or some of its partitions; may be repeated
     #[arg(
         long,
         alias = "topics",

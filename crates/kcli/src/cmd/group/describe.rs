@@ -18,23 +18,23 @@ use crate::when;
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli group describe teams                         state, lag and members
-  kcli group describe teams --section lag --watch   again every two seconds; Ctrl-C ends
+  kcli group describe teams                         show the state, lag and members
+  kcli group describe teams --section lag --watch   refresh every two seconds until Ctrl-C
   kcli group describe teams --section members -o wide";
 
 /// The escape codes that clear a terminal and move the cursor to its upper left corner.
 const CLEAR: &[u8] = b"\x1b[H\x1b[2J";
 
-/// Show state, lag and members of groups.
+/// Show the state, lag and members of consumer groups.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Describe {
     #[command(flatten)]
     groups: Groups,
-    /// Only these parts
+    /// Show only these sections
     #[arg(long, value_name = "PART", value_delimiter = ',')]
     section: Vec<Part>,
-    /// Print it again every EVERY, until Ctrl-C
+    /// Refresh the output at this interval until Ctrl-C
     #[arg(
         long,
         value_name = "EVERY",

@@ -12,18 +12,18 @@ use crate::output::{Cell, Column, Page, Report, Rows, Table, Tone, fact, note};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli group lag teams                     committed, end and lag of each partition; who reads it
+  kcli group lag teams                     show each partition's committed offset, end offset, lag and consumer
   kcli group lag --all -o json | jq '.[] | {group, totalLag}'
 
-LAG counts offsets between what is committed and the end of the log. A consumer commits every few
-seconds (auto.commit.interval.ms), so it may be further than its committed offset. The marker that ends
-a transaction takes an offset too: a group that has read all can keep a lag of 1 in such a partition.
+LAG is the log end offset minus the committed offset. A consumer commits every few seconds \
+(auto.commit.interval.ms), so its position may be ahead of its committed offset. A transaction marker \
+also takes an offset, so a group that has consumed every record can keep a lag of 1.
 
-The total counts the partitions whose lag is known. Of those without a leader, and of those with events but
-without a commit, it is not: unknownPartitions says how many there are, and totalLag is then the least it
-can be.";
+The total includes only partitions whose lag is known. The lag is unknown for an offline partition, and \
+for one that has records but no committed offset. unknownPartitions counts these partitions; if there \
+are any, totalLag is a lower bound.";
 
-/// Show how far groups have read, partition by partition.
+/// Show the committed offset and consumer lag of groups for each partition.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Lag {

@@ -21,13 +21,13 @@ const STATES: &[&str] = &[
     "Dead",
 ];
 
-/// List groups.
+/// List consumer groups.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only groups in these states: stable, empty, reconciling …
+    /// List only groups in these states, such as stable, empty or reconciling
     #[arg(long, value_name = "STATE", value_delimiter = ',', num_args = 0..=1, value_parser = state)]
     state: Vec<String>,
-    /// Only groups of these types: classic, consumer, share, streams
+    /// List only groups of these types: classic, consumer, share, streams
     #[arg(long = "type", value_name = "TYPE", value_delimiter = ',', num_args = 0..=1, value_parser = group_type)]
     group_type: Vec<GroupType>,
 }

@@ -25,19 +25,19 @@ pub(crate) use reset::{Planned, Reset};
 /// Verbs on groups.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// List groups
+    /// List consumer groups
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Show state, lag and members of groups
+    /// Show the state, lag and members of consumer groups
     Describe(describe::Describe),
-    /// Show how far groups have read, partition by partition
+    /// Show the committed offset and consumer lag of groups for each partition
     Lag(lag::Lag),
-    /// Set the offsets from which a group goes on: shows before and after, then asks
+    /// Reset a group's committed offsets, after a preview and a confirmation
     Reset(Box<Reset>),
-    /// Delete groups with all their offsets
+    /// Delete consumer groups and all their committed offsets
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
-    /// Delete offsets that a group has committed
+    /// Delete a group's committed offsets for topics or partitions
     DeleteOffsets(delete_offsets::DeleteOffsets),
 }
 

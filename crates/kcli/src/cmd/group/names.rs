@@ -13,13 +13,13 @@ use crate::nearest::did_you_mean;
 /// The groups of a command.
 #[derive(Debug, Args)]
 pub(super) struct Groups {
-    /// The groups
+    /// The group IDs
     #[arg(value_name = "GROUP", add = ArgValueCompleter::new(complete::groups))]
     groups: Vec<String>,
     /// Kafka's option for the groups
     #[arg(long = "group", value_name = "GROUP", hide = true)]
     kafkas: Vec<String>,
-    /// All groups of the cluster
+    /// Select all groups in the cluster
     #[arg(long, visible_alias = "all-groups")]
     all: bool,
 }

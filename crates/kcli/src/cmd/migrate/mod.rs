@@ -16,24 +16,24 @@ use crate::{compat, when};
 /// Verbs of a migration.
 #[derive(Debug, Subcommand)]
 #[command(
-    after_help = "A cluster that runs:  kcli -b raudal:9092 migrate plan --from kafka:9092\n\
-                        A node that is stopped, in place:  kcli migrate plan --data server.properties"
+    after_help = "From a running cluster:  kcli -b raudal:9092 migrate plan --from kafka:9092\n\
+                        From a stopped node, in place:  kcli migrate plan --data server.properties"
 )]
 pub(crate) enum Command {
-    /// What would move, and what stands in the way; changes nothing
+    /// Show what would be migrated and what blocks the migration, without changing anything
     Plan(PlanOptions),
-    /// Copy a cluster that runs, and end with a cut-over; or adopt the data of a stopped node
+    /// Copy a running Kafka cluster and cut over to Raudal, or adopt the data of a stopped node
     Run(Run),
-    /// Take a cut-over back: Kafka's topics take records again
+    /// Roll back a cut-over, so that Kafka's topics accept records again
     Reopen(Live),
 }
 
-/// What would move, and what stands in the way; changes nothing
+/// Show what would be migrated and what blocks the migration, without changing anything.
 #[derive(Debug, Args)]
 pub(crate) struct PlanOptions {
     #[command(flatten)]
     origin: Origin,
-    /// Plan a cut-over that does not close Kafka's topics, and so needs no permission to alter them
+    /// Plan a cut-over that leaves Kafka's topics writable, and so needs no permission to alter them
     #[arg(long, conflicts_with = "data")]
     leave_open: bool,
 }
@@ -43,7 +43,7 @@ pub(crate) struct PlanOptions {
 pub(crate) struct Origin {
     #[command(flatten)]
     live: Live,
-    /// The configuration of a stopped Kafka node on this machine, whose data directories Raudal takes over
+    /// The configuration file of a stopped Kafka node on this machine, whose data directories Raudal adopts
     #[arg(long, value_name = "server.properties", conflicts_with = "Live")]
     data: Option<PathBuf>,
 }
@@ -51,19 +51,19 @@ pub(crate) struct Origin {
 /// A Kafka cluster that runs.
 #[derive(Debug, Args)]
 pub(crate) struct Live {
-    /// Kafka's brokers. -b names Raudal's
+    /// The bootstrap servers of the Kafka cluster. Use -b for those of the Raudal cluster
     #[arg(long, value_name = "HOST:PORT")]
     from: Option<String>,
-    /// A client's properties file for Kafka, with what it needs to log in
+    /// A client properties file with the authentication settings for the Kafka cluster
     #[arg(long, value_name = "FILE")]
     from_config: Option<PathBuf>,
-    /// Only these topics: regular expressions, with commas between them [default: all]
+    /// Migrate only topics that match these comma-separated regular expressions [default: all]
     #[arg(long, value_name = "PATTERNS")]
     topics: Option<String>,
-    /// Not these topics
+    /// Exclude topics that match these patterns
     #[arg(long, value_name = "PATTERNS")]
     exclude_topics: Option<String>,
-    /// Only these groups [default: all that have offsets in the topics]
+    /// Migrate only groups that match these patterns [default: all with offsets in the migrated topics]
     #[arg(long, value_name = "PATTERNS")]
     groups: Option<String>,
     /// Do not copy ACLs
@@ -71,24 +71,26 @@ pub(crate) struct Live {
     without_acls: bool,
 }
 
-/// Copy a cluster that runs, or adopt the data of a stopped node.
+/// Copy a running Kafka cluster, or adopt the data of a stopped node.
 ///
-/// Without --cut-over it copies until Ctrl-C, and Kafka's clients notice nothing. It resumes where it stopped.
+/// Without --cut-over, the command copies until Ctrl-C and does not affect Kafka's clients. It resumes where it
+/// stopped.
 #[derive(Debug, Args)]
 pub(crate) struct Run {
     #[command(flatten)]
     origin: Origin,
-    /// End the move: compare both clusters, wait until Kafka's clients have stopped, close its topics, and move
-    /// offsets, settings, quotas and ACLs
+    /// Complete the migration: compare both clusters, wait until Kafka's clients have stopped, close Kafka's topics
+    /// to writes, and copy offsets, configs, quotas and ACLs
     #[arg(long, conflicts_with = "data")]
     cut_over: bool,
-    /// Producers count as stopped when no record has come for this long
+    /// Consider the producers stopped when no record has arrived for this long
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = when::duration, requires = "cut_over")]
     quiet_for: Duration,
-    /// Change nothing in Kafka. A record that it takes after the cut-over stays there
+    /// Leave Kafka unchanged and its topics writable. Records produced to Kafka after the cut-over are not migrated
     #[arg(long, requires = "cut_over")]
     leave_open: bool,
-    /// Do not compare all records of both clusters. Compacted topics are still checked once for deleted keys
+    /// Skip the record-by-record comparison of the clusters. Compacted topics are still checked once for deleted
+    /// keys
     #[arg(long, requires = "cut_over")]
     no_compare: bool,
 }

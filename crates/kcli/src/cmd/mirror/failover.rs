@@ -11,15 +11,16 @@ use crate::failure::{Failure, Result};
 use crate::output::{Rows, Tone, fact, note};
 use crate::when;
 
-/// Give groups the offsets at which they go on in the other cluster. Stop their members first.
+/// Translate the offsets of consumer groups and commit them in the other cluster. Stop their consumers first.
 ///
-/// While the cluster that they leave answers, they go on with exactly the next record. When it is down, they go on at
-/// their last checkpoint. With --from and --to against the flow, groups go back from the copies to the originals.
+/// If the cluster that the groups leave is reachable, they resume at exactly the next record. If it is down, they
+/// resume at their last checkpoint. To fail back to the source topics, give --from and --to in the opposite
+/// direction to the flow.
 #[derive(Debug, Args)]
 pub(crate) struct Failover {
     #[command(flatten)]
     flows: Flows,
-    /// The group; as often as needed
+    /// The group to fail over; may be repeated
     #[arg(
         short,
         long,
@@ -27,7 +28,7 @@ pub(crate) struct Failover {
         required_unless_present = "all_groups"
     )]
     group: Vec<String>,
-    /// Every group that the flow chooses
+    /// Fail over every group that the flow selects
     #[arg(long, conflicts_with = "group")]
     all_groups: bool,
 }

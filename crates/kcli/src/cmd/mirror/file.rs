@@ -12,13 +12,13 @@ use crate::local_system::LocalSystem;
 /// A file, and some of its flows.
 #[derive(Debug, Args)]
 pub(crate) struct Flows {
-    /// A properties file of MirrorMaker 2, or a server.properties with raudal.mirror.* keys
+    /// A MirrorMaker 2 properties file, or a server.properties with raudal.mirror.* keys
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Only from the cluster with this alias
+    /// Select only flows from the cluster with this alias
     #[arg(long, value_name = "ALIAS")]
     pub(super) from: Option<String>,
-    /// Only to the cluster with this alias
+    /// Select only flows to the cluster with this alias
     #[arg(long, value_name = "ALIAS")]
     pub(super) to: Option<String>,
 }

@@ -17,21 +17,21 @@ pub(super) use run::to_terminal;
 /// Verbs on a mirror.
 #[derive(Debug, Subcommand)]
 #[command(
-    after_help = "FILE is a properties file of MirrorMaker 2:\n  clusters = A, B\n  \
+    after_help = "FILE is a MirrorMaker 2 properties file:\n  clusters = A, B\n  \
                         A.bootstrap.servers = a:9092\n  B.bootstrap.servers = b:9092\n  A->B.enabled = true\n\
-                        or a server.properties that has these keys after raudal.mirror."
+                        or a server.properties in which these keys have the prefix raudal.mirror."
 )]
 pub(crate) enum Command {
-    /// What would be copied; changes nothing
+    /// Show what would be mirrored, without changing anything
     Plan(file::Flows),
-    /// Copy until Ctrl-C
+    /// Mirror topics until Ctrl-C
     #[command(visible_alias = "start")]
     Run(file::Flows),
-    /// Who copies, and how far each partition is
+    /// Show who runs each flow and the mirroring progress of each partition
     Status(file::Flows),
-    /// Compare the copies with their originals, record by record
+    /// Compare mirrored topics with their source topics, record by record
     Verify(verify::Verify),
-    /// Give groups the offsets at which they go on in the other cluster
+    /// Fail over consumer groups: translate their offsets and commit them in the other cluster
     Failover(failover::Failover),
 }
 

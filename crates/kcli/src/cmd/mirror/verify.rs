@@ -11,17 +11,17 @@ use crate::failure::{Failure, Result};
 use crate::output::{Fact, Rows, Tone, fact};
 use crate::progress::Line;
 
-/// Compare the copies with their originals: key, value, headers and time of every record that is copied by now. Of a
-/// compacted topic, the newest record of each key.
+/// Compare mirrored topics with their source topics: the key, value, headers and timestamp of every record mirrored
+/// so far. For a compacted topic, only the latest record of each key is compared.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit code 11 if a copy lacks a record. Records that only the copy has are counted: \
-                        MirrorMaker 2 writes some twice after a crash."
+    after_help = "The exit code is 11 if a mirrored topic lacks a record. Records found only in the target are counted, \
+                        because MirrorMaker 2 writes duplicates after a crash."
 )]
 pub(crate) struct Verify {
     #[command(flatten)]
     flows: Flows,
-    /// Only this topic; as often as needed
+    /// Verify only this topic; may be repeated
     #[arg(short, long, value_name = "TOPIC", value_delimiter = ',')]
     topic: Vec<String>,
 }

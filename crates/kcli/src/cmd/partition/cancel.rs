@@ -10,13 +10,13 @@ use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 
-/// Stop moving partitions; they stay where they were.
+/// Cancel partition reassignments and keep the original replicas.
 #[derive(Debug, Args)]
 pub(crate) struct Cancel {
-    /// TOPIC or TOPIC/PARTITION
+    /// The topics or partitions whose reassignments to cancel
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<Name>,
-    /// All partitions that are being moved
+    /// Cancel all reassignments in progress
     #[arg(long, conflicts_with = "names")]
     all: bool,
 }

@@ -17,22 +17,22 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli partition elect-preferred                all partitions that need it
-  kcli partition elect-preferred cities/0       one
-  kcli partition list --not-preferred           which would change";
+  kcli partition elect-preferred                all partitions not led by their preferred replica
+  kcli partition elect-preferred cities/0       one partition
+  kcli partition list --not-preferred           list the partitions that would change";
 
-/// Give leadership back to the first replica of each partition.
+/// Run a preferred leader election: return leadership to the first replica of each partition.
 #[derive(Debug, Args)]
 pub(crate) struct ElectPreferred {
-    /// TOPIC or TOPIC/PARTITION; all if none is given
+    /// The topics or partitions to hold the election for [default: all]
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<Name>,
 }
 
-/// Let a replica that lacks events lead a partition that has no leader.
+/// Run an unclean leader election for offline partitions, which can lose records.
 #[derive(Debug, Args)]
 pub(crate) struct ElectUnclean {
-    /// TOPIC or TOPIC/PARTITION
+    /// The topics or partitions to hold the election for
     #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<Name>,
 }

@@ -19,25 +19,25 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   kcli partition list                      all partitions
   kcli partition list cities/0 colores     one partition, and all of another topic
-  kcli partition list --leader 2           what broker 2 leads
-  kcli partition list --unhealthy          all that is not as it should be";
+  kcli partition list --leader 2           partitions that broker 2 leads
+  kcli partition list --unhealthy          under-replicated and offline partitions";
 
-/// List partitions with leader, replicas and state.
+/// List partitions with their leader, replicas and state.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// TOPIC or TOPIC/PARTITION; all if none is given
+    /// The topics or partitions to list [default: all]
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<Name>,
-    /// Only those this broker leads
+    /// List only partitions that this broker leads
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     leader: Option<i32>,
-    /// Only those this broker has a replica of
+    /// List only partitions with a replica on this broker
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     broker: Option<i32>,
-    /// Only those with replicas out of sync or without a leader
+    /// List only under-replicated and offline partitions
     #[arg(long)]
     unhealthy: bool,
-    /// Only those whose leader is not their first replica
+    /// List only partitions whose leader is not the preferred (first) replica
     #[arg(long)]
     not_preferred: bool,
 }

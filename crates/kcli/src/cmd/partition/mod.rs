@@ -23,28 +23,28 @@ use crate::failure::Result;
 /// Verbs on partitions.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// List partitions with leader, replicas and state
+    /// List partitions with their leader, replicas and state
     #[command(visible_alias = "ls", after_help = list::EXAMPLES)]
     List(list::List),
-    /// Move partitions to other brokers, and watch until they are there
+    /// Reassign partitions to other brokers and wait until the reassignment completes
     #[command(after_help = r#move::EXAMPLES)]
     Move(r#move::Move),
-    /// Hand leadership to another replica
+    /// Transfer partition leadership to another in-sync replica
     #[command(after_help = transfer::EXAMPLES)]
     Transfer(transfer::Transfer),
-    /// Give leadership back to the first replica of each partition
+    /// Run a preferred leader election: return leadership to the first replica of each partition
     #[command(after_help = elect::EXAMPLES)]
     ElectPreferred(elect::ElectPreferred),
-    /// Let a replica that lacks events lead a partition that has no leader
+    /// Run an unclean leader election for offline partitions, which can lose records
     ElectUnclean(elect::ElectUnclean),
-    /// Spread replicas and leaders evenly over brokers and racks: shows a plan, asks, moves
+    /// Balance replicas and leaders across brokers and racks, after a preview and a confirmation
     #[command(after_help = rebalance::EXAMPLES)]
     Rebalance(rebalance::Rebalance),
-    /// Partitions that are being moved, and their progress
+    /// Show the progress of partition reassignments
     Status(status::Status),
-    /// Stop moving partitions; they stay where they were
+    /// Cancel partition reassignments and keep the original replicas
     Cancel(cancel::Cancel),
-    /// Remove throttles that an interrupted move has left behind
+    /// Remove replication throttles that an interrupted reassignment left behind
     Unthrottle,
 }
 

@@ -20,25 +20,25 @@ use crate::items::{self, Item};
 pub(super) const EXAMPLES: &str = "\
 Examples:
   kcli partition move cities/0 1,2,3            replicas on 1, 2 and 3; 1 is the preferred leader
-  kcli partition move cities/0 1,2 cities/1 2,3 several at once
-  kcli partition move cities 4,5,6 --spread     all partitions of a topic, their leaders spread over the three
+  kcli partition move cities/0 1,2 cities/1 2,3 several partitions at once
+  kcli partition move cities 4,5,6 --spread     a whole topic, with leaders spread over the three brokers
   kcli partition move cities/0 4,5 --throttle 10MB/s
-  kcli partition move cities/0 4,5 --no-wait    then watch with `kcli partition status`";
+  kcli partition move cities/0 4,5 --no-wait    follow the progress with `kcli partition status`";
 
-/// Move partitions to other brokers, and watch until they are there.
+/// Reassign partitions to other brokers and wait until the reassignment completes.
 #[derive(Debug, Args)]
 pub(crate) struct Move {
-    /// A partition and the brokers it shall be on, preferred leader first; pairs may repeat
+    /// A partition and the brokers for its replicas, preferred leader first; the pair may be repeated
     #[arg(required = true, num_args = 2.., value_name = "TOPIC/N BROKERS", add = ArgValueCompleter::new(complete::partitions))]
     words: Vec<String>,
-    /// Begin the list of each partition with another broker, in turn. Without this, each partition gets
-    /// the list as it is written, and its first broker leads the whole topic
+    /// Rotate the broker list for each partition to spread the leaders. Without this option, every partition gets
+    /// the list as written, so the first broker leads the whole topic
     #[arg(long)]
     spread: bool,
-    /// Bytes a second that each broker may copy: 10MB/s
+    /// Throttle replication to this many bytes per second per broker, such as 10MB/s
     #[arg(long, value_name = "RATE", value_parser = throttle::rate)]
     throttle: Option<u64>,
-    /// Return at once
+    /// Return as soon as the reassignment has started
     #[arg(long)]
     no_wait: bool,
 }

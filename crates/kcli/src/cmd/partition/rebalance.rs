@@ -18,27 +18,27 @@ use crate::output::{Page, Report, note};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli partition rebalance --plan               only show what would move
-  kcli partition rebalance                      show, ask, move
+  kcli partition rebalance --plan               show the plan only
+  kcli partition rebalance                      show the plan, confirm and reassign
   kcli partition rebalance cities --throttle 20MB/s -y
-  kcli partition rebalance --exclude 4          empty broker 4, as before it goes";
+  kcli partition rebalance --exclude 4          move all replicas off broker 4 before removing it";
 
-/// Spread replicas and leaders evenly over brokers and racks: shows a plan, asks, moves.
+/// Balance replicas and leaders across brokers and racks, after a preview and a confirmation.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Rebalance {
-    /// Only these topics
+    /// Rebalance only these topics
     #[arg(value_name = "TOPIC", value_parser = names::parse, add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<Name>,
-    /// Show the plan and stop
+    /// Show the reassignment plan without executing it
     #[arg(long)]
     plan: bool,
-    /// Brokers that shall have nothing
+    /// Leave no replicas on these brokers
     #[arg(long, value_name = "IDS", value_delimiter = ',', add = ArgValueCompleter::new(complete::brokers))]
     exclude: Vec<i32>,
-    /// Bytes a second that each broker may copy: 10MB/s
+    /// Throttle replication to this many bytes per second per broker, such as 10MB/s
     #[arg(long, value_name = "RATE", value_parser = throttle::rate)]
     throttle: Option<u64>,
-    /// Return as soon as the moves have begun
+    /// Return as soon as the reassignments have started
     #[arg(long)]
     no_wait: bool,
 }

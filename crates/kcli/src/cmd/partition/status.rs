@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::failure::Result;
 use crate::output::{Cell, Column, Rows, fact};
 
-/// Partitions that are being moved, and their progress.
+/// Show the progress of partition reassignments.
 #[derive(Debug, Args)]
 pub(crate) struct Status {}
 

@@ -22,21 +22,21 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli partition transfer cities/0 --to 2       broker 2 leads, and is preferred from now on
-  kcli partition transfer cities --to 2         all partitions of the topic that have a replica there";
+  kcli partition transfer cities/0 --to 2       make broker 2 the leader and the preferred leader
+  kcli partition transfer cities --to 2         all partitions of the topic with a replica on broker 2";
 
 const LEADS_NOT: &str = "it may have failed meanwhile: see `kcli partition list`";
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long a new leader may take to show in the metadata.
 const SHOWN_WITHIN: Duration = Duration::from_secs(10);
 
-/// Hand leadership to another replica.
+/// Transfer partition leadership to another in-sync replica.
 #[derive(Debug, Args)]
 pub(crate) struct Transfer {
-    /// TOPIC/PARTITION, or TOPIC for all its partitions
+    /// A partition, or a topic for all its partitions
     #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
     names: Vec<Name>,
-    /// The broker that shall lead; it must be in sync
+    /// The broker that becomes the leader; it must be in the ISR
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     to: i32,
 }

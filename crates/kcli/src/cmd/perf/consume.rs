@@ -18,16 +18,16 @@ use crate::{complete, topics};
 /// How long to wait for the next event without `--timeout`.
 const IDLE_MAX: Duration = Duration::from_secs(5);
 
-/// Read events as fast as possible, from the oldest on.
+/// Measure consumer throughput, starting at the earliest offset.
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
-    /// From where
+    /// The topic to consume from
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
-    /// Stop after so many events
+    /// Stop after this many records
     #[arg(short = 'n', long, visible_aliases = ["messages", "num-records"], value_name = "N")]
     records: Option<u64>,
-    /// Only events that arrive from now on
+    /// Start at the latest offset and consume only new records
     #[arg(long)]
     from_latest: bool,
 }

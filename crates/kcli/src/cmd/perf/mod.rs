@@ -14,9 +14,9 @@ use crate::failure::Result;
 /// What is measured.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write events as fast as possible, or at a rate, and measure until each is acknowledged
+    /// Measure producer throughput and acknowledgement latency, at full speed or at a fixed rate
     Produce(produce::Produce),
-    /// Read events as fast as possible
+    /// Measure consumer throughput
     Consume(consume::Consume),
 }
 

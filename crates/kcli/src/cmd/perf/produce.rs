@@ -25,13 +25,13 @@ use crate::{complete, topics, when};
 /// advance.
 const PAYLOAD_COUNT: usize = 64;
 
-/// Write events as fast as possible, or at a rate.
+/// Measure producer throughput and acknowledgement latency, at full speed or at a fixed rate.
 #[derive(Debug, Args)]
 pub(crate) struct Produce {
-    /// Where to
+    /// The topic to produce to
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
-    /// How many events
+    /// The number of records to produce
     #[arg(
         short = 'n',
         long,
@@ -40,7 +40,7 @@ pub(crate) struct Produce {
         default_value_t = 100_000
     )]
     records: u64,
-    /// How large each is: 100, 10KiB
+    /// The size of each record, such as 100 or 10KiB
     #[arg(
         long,
         visible_alias = "record-size",
@@ -49,19 +49,19 @@ pub(crate) struct Produce {
         value_parser = size_argument
     )]
     size: usize,
-    /// Stop after this time, even if events are left
+    /// Stop after this time, even if not all records have been produced
     #[arg(long, value_name = "TIME", value_parser = when::duration)]
     duration: Option<Duration>,
-    /// At most so many events a second
+    /// Produce at most this many records per second
     #[arg(long, visible_alias = "throughput", value_name = "N", value_parser = rate)]
     rate: Option<f64>,
-    /// none, gzip, snappy, lz4 or zstd
+    /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec)]
     compression: Option<Compression>,
-    /// Which replicas must have an event: all in sync, the leader (1), or none (0)
+    /// The acknowledgements to wait for: all in-sync replicas (all), the leader (1) or none (0)
     #[arg(long, value_name = "all|1|0", value_parser = acks)]
     acks: Option<Acks>,
-    /// Without sequence numbers
+    /// Disable the idempotent producer
     #[arg(long)]
     no_idempotence: bool,
 }

@@ -19,41 +19,41 @@ use crate::{complete, numbers, when};
 
 // Each paragraph is one line: clap wraps it at the terminal's width.
 const FILES: &str = "\
-Files are checked to their last line before the first event is written, however large they are, and so \
-is what `< FILE` gives. Pipes are read once: if a line is wrong there, those before it are written, and \
-the message says where to go on. With --dry-run nothing is written.
+Files of any size, including input redirected with `< FILE`, are validated completely before the first \
+record is produced. A pipe is read only once: if a line is invalid, the lines before it are produced, \
+and the error message says where to resume. With --dry-run, nothing is produced.
 
-A byte-order mark at the beginning is left out, and UTF-16 (PowerShell's >) is written as UTF-8; all \
-other bytes stay as they are. With -K and --json-lines blank lines are skipped, otherwise they are empty \
-events.
+A leading byte-order mark is removed, and UTF-16 (as written by PowerShell's >) is converted to UTF-8. \
+All other bytes are unchanged. Blank lines are skipped with -K and --json-lines; otherwise they become \
+empty records.
 
-With --transaction all events count or none: a wrong line, a refused event and Ctrl-C abort, and \
-consumers with --isolation-level read_committed never see them. A pipe whose writer fails looks like one \
-that has ended, and is committed. Each of the other options about transactions implies \
---transaction.
+With --transaction, either all records are committed or none. An invalid line, a rejected record or \
+Ctrl-C aborts the transaction, and consumers with --isolation-level read_committed never see its \
+records. If the program that writes to a pipe fails, kcli sees a normal end of input and commits. The \
+other transaction options imply --transaction.
 
 Examples:
-  kcli produce cities a.txt b.txt               each line is an event
+  kcli produce cities a.txt b.txt               each line is a record
   kcli produce cities -K: < pairs.txt           key:value
-  kcli produce cities events.jsonl              JSON of your own: the line is the event, too
-  kcli produce cities --json-lines dump.jsonl   what `kcli consume -o jsonl` wrote
+  kcli produce cities events.jsonl              your own JSON: each line is a record value
+  kcli produce cities --json-lines dump.jsonl   the output of `kcli consume -o jsonl`
   kcli produce cities --transaction a.txt       all lines or none
-  kcli produce cities --commit-every 10000 big  after a failure it says exactly where to go on";
+  kcli produce cities --commit-every 10000 big  after a failure, report exactly where to resume";
 
-/// Write events: one line, one event.
+/// Produce records to a topic, one record per input line.
 #[derive(Debug, Args)]
 #[command(after_help = FILES)]
 pub(crate) struct Produce {
-    /// Where to
+    /// The topic to produce to
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topic: String,
-    /// Files to read; standard input if none is given, or for -
+    /// The files to read, or - for standard input [default: standard input]
     #[arg(value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
-    /// What stands before this is the key
+    /// Split each line into key and value at this separator
     #[arg(short = 'K', long, value_name = "SEPARATOR")]
     key_separator: Option<String>,
-    /// One key for all events
+    /// Use this key for all records
     #[arg(
         short = 'k',
         long,
@@ -61,48 +61,49 @@ pub(crate) struct Produce {
         conflicts_with = "key_separator"
     )]
     key: Option<String>,
-    /// A header for all events, as often as needed
+    /// Add this header to all records; may be repeated
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = key_value)]
     headers: Vec<(String, String)>,
-    /// The partition, instead of letting the key decide
+    /// Produce to this partition instead of partitioning by key
     #[arg(short = 'p', long, value_name = "N", value_parser = numbers::partition)]
     partition: Option<i32>,
-    /// An empty key or value is null
+    /// Send an empty key or value as null
     #[arg(short = 'Z', long)]
     empty_is_null: bool,
-    /// A key or value like this is null
+    /// Send a key or value that equals this text as null
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
-    /// What ends an event, instead of a line break: \0, \r, \t, \xHH or any text
+    /// The record delimiter to use instead of a line break: \0, \r, \t, \xHH or any text
     #[arg(short = 'D', long, value_name = "DELIMITER")]
     delimiter: Option<String>,
-    /// none, gzip, snappy, lz4 or zstd
+    /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, visible_alias = "compression-codec", value_name = "CODEC", value_parser = codec)]
     compression: Option<Compression>,
-    /// Which replicas must have an event: all in sync, the leader (1), or none (0)
+    /// The acknowledgements to wait for: all in-sync replicas (all), the leader (1) or none (0)
     #[arg(long, visible_alias = "request-required-acks", value_name = "all|1|0", value_parser = acks)]
     acks: Option<Acks>,
-    /// Without sequence numbers: a retry may write an event twice
+    /// Disable the idempotent producer; a retry may then write a record twice
     #[arg(long)]
     no_idempotence: bool,
-    /// With sequence numbers (this is the default)
+    /// Enable the idempotent producer (the default)
     #[arg(long, hide = true)]
     idempotent: bool,
     #[command(flatten)]
     pub(super) transaction: TransactionArgs,
-    /// Each line is an object with value and perhaps key, headers, partition, timestamp
+    /// Read each line as a JSON object with the field value and, optionally, key, headers, partition and timestamp
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json_lines: bool,
-    /// Time of all events: a number as after @, 2026-01-31 or 2026-01-31T12:00:00Z
+    /// The timestamp of all records: a number as in @TIME (see `kcli help offsets`), 2026-01-31 or
+    /// 2026-01-31T12:00:00Z
     #[arg(long, value_name = "TIME", value_parser = when::timestamp)]
     timestamp: Option<i64>,
-    /// At most so many events a second
+    /// Produce at most this many records per second
     #[arg(long, value_name = "N", value_parser = rate)]
     pub(super) rate: Option<f64>,
-    /// Print where each event went: partition and offset
+    /// Print the partition and offset of each record
     #[arg(long)]
     pub(super) print_offsets: bool,
-    /// Kafka's console producer properties: parse.key, parse.headers, key.separator, null.marker and others
+    /// A property of Kafka's console producer, such as parse.key, parse.headers, key.separator or null.marker
     #[arg(long = "reader-property", alias = "property", value_name = "KEY=VALUE", value_parser = property)]
     properties: Vec<(String, String)>,
 }

@@ -14,19 +14,19 @@ const TIMEOUT_DEFAULT: Duration = Duration::from_secs(5 * 60);
 /// Each of these flags turns transactions on.
 #[derive(Debug, Args)]
 pub(super) struct TransactionArgs {
-    /// All events or none: consumers with `read_committed` see them once the input has ended
+    /// Produce all records in one transaction: `read_committed` consumers see them only after the input has ended
     #[arg(long)]
     transaction: bool,
-    /// The transaction's id, which fences an earlier producer with it [default: a new one]
+    /// The transactional ID. An earlier producer with the same ID is fenced [default: a new ID]
     #[arg(long, value_name = "ID")]
     transactional_id: Option<String>,
-    /// A transaction that is open for longer is aborted [default: 5m]
+    /// Abort a transaction that stays open for longer than this [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = when::duration)]
     transaction_timeout: Option<Duration>,
-    /// Several transactions for a long input: one for so many events, or for a time such as 5s
+    /// Split a long input into several transactions: commit after this many records, or after a duration such as 5s
     #[arg(long, value_name = "N|DURATION", value_parser = every)]
     pub(super) commit_every: Option<Every>,
-    /// Write the events, then abort their transaction: to see what consumers make of that
+    /// Produce the records and then abort the transaction, to test how consumers handle that
     #[arg(long, conflicts_with = "commit_every")]
     pub(super) abort: bool,
 }

@@ -13,25 +13,27 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli quorum add-voter 4                                   a running controller that follows already
-  kcli quorum add-voter 4 --endpoint k4.internal:9093       where its controller listener is
+  kcli quorum add-voter 4                                   add a controller that is already an observer
+  kcli quorum add-voter 4 --endpoint k4.internal:9093       give the address of its controller listener
   kcli quorum add-voter 4 --endpoint CONTROLLER://k4:9093 --directory-id 4bPt0xYVQQyuCDrvVSaBVQ
 
-Start the controller first: it must follow the quorum as an observer before it may vote.";
+Start the controller first: it must replicate the metadata log as an observer before it can become a \
+voter.";
 
 /// Listener names with addresses.
 pub(crate) type Listeners = Vec<(String, Address)>;
 
-/// Make a running controller a voter.
+/// Add a running controller to the quorum as a voter.
 #[derive(Debug, Args)]
 pub(crate) struct AddVoter {
-    /// Its node id
+    /// The controller's node ID
     #[arg(value_name = "ID")]
     id: i32,
-    /// Where the voters reach it, as HOST:PORT or LISTENER://HOST:PORT; several with commas
+    /// The controller's endpoints, comma-separated, each as HOST:PORT or LISTENER://HOST:PORT
     #[arg(long, value_name = "ENDPOINT", value_delimiter = ',')]
     endpoint: Vec<String>,
-    /// The id of its metadata directory (from its meta.properties) [default: looked up among the observers]
+    /// The ID of the controller's metadata directory, from its meta.properties
+    /// [default: looked up among the observers]
     #[arg(long, value_name = "UUID")]
     directory_id: Option<Uuid>,
 }

@@ -16,13 +16,13 @@ use crate::failure::Result;
 /// Verbs on the metadata quorum.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Leader, voters, largest lag, and how many voters may fail
+    /// Show the quorum's leader, voters and maximum lag, and how many voter failures it tolerates
     Status,
-    /// Each voter with its directory, address and lag
+    /// List the voters with their directory ID, endpoint and lag
     Voters,
-    /// Each replica of the metadata log, observers too
+    /// Show the replication state of the metadata log on voters and observers
     Replication,
-    /// Make a running controller a voter
+    /// Add a running controller to the quorum as a voter
     #[command(after_help = add_voter::EXAMPLES)]
     AddVoter(add_voter::AddVoter),
     /// Remove a voter from the quorum

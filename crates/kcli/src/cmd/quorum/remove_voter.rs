@@ -16,7 +16,7 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli quorum remove-voter 4                                its disk is looked up
+  kcli quorum remove-voter 4                                look up the directory ID automatically
   kcli quorum remove-voter 4 --directory-id 4bPt0xYVQQyuCDrvVSaBVQ -y";
 
 /// How long to wait for fetches of busy voters, which normally come several times a second.
@@ -26,10 +26,10 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// Remove a voter from the quorum.
 #[derive(Debug, Args)]
 pub(crate) struct RemoveVoter {
-    /// Its node id
+    /// The voter's node ID
     #[arg(value_name = "ID")]
     id: i32,
-    /// The id of its metadata directory [default: looked up among the voters]
+    /// The ID of the voter's metadata directory [default: looked up among the voters]
     #[arg(long, value_name = "UUID")]
     directory_id: Option<Uuid>,
 }

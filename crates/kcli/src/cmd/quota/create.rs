@@ -14,23 +14,24 @@ use crate::output::fact;
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli quota create user alice produce=10MB/s consume=20MB/s     all her clients together
-  kcli quota create user alice --client billing-1 produce=1MB/s  this one counts for itself
-  kcli quota create user default produce=5MB/s request=50%       each user without a quota
+  kcli quota create user alice produce=10MB/s consume=20MB/s     shared by all of alice's clients
+  kcli quota create user alice --client billing-1 produce=1MB/s  a separate quota for one client
+  kcli quota create user default produce=5MB/s request=50%       each user without a quota of their own
   kcli quota create client billing-1 mutations=5/s               all users with this client.id
-  kcli quota create ip default connections=10/s                  from each address
+  kcli quota create ip default connections=10/s                  each IP address
 
-produce and consume are bytes a second, request is time of the broker's threads (100% is one thread), mutations are
-partitions created and deleted. Kafka's names, as producer_byte_rate, are understood, too. Other limits that are there
-stay. Each broker counts for itself.";
+produce and consume are in bytes per second. request is a share of broker thread time (100% is one \
+thread). mutations is the rate of partitions created and deleted. Kafka's names, such as \
+producer_byte_rate, are also accepted. Limits that you do not name are unchanged. Each broker enforces \
+quotas independently.";
 
-/// Limit a user, a client or an address, or change the limits.
+/// Create or change the quotas of a user, client ID or IP address.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Create {
     #[command(flatten)]
     whom: Whom,
-    /// What they may do at most: produce, consume, request, mutations or, for an ip, connections
+    /// The limits to set: produce, consume, request, mutations or, for an IP address, connections
     #[arg(
         required = true,
         value_name = "LIMIT=VALUE",

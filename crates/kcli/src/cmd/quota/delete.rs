@@ -14,17 +14,17 @@ use crate::output::{fact, note};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli quota delete user alice                       all limits for her; those for one of her clients stay
-  kcli quota delete user alice produce               only this one
+  kcli quota delete user alice                       all of alice's limits, except per-client ones
+  kcli quota delete user alice produce               only the produce limit
   kcli quota delete user alice --client billing-1";
 
-/// Lift limits: shows them, then asks.
+/// Delete quotas, after a preview and a confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Delete {
     #[command(flatten)]
     whom: Whom,
-    /// Only these limits: produce, consume, request, mutations, connections
+    /// Delete only these limits: produce, consume, request, mutations, connections
     #[arg(
         value_name = "LIMIT",
         value_delimiter = ',',
@@ -32,7 +32,7 @@ pub(crate) struct Delete {
         add = ArgValueCompleter::new(limit::names)
     )]
     limits: Vec<Kind>,
-    /// Do not complain if there is no such limit
+    /// Do not fail if the quota does not exist
     #[arg(long)]
     if_exists: bool,
 }

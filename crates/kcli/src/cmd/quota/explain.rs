@@ -18,22 +18,23 @@ const EXAMPLES: &str = "\
 Examples:
   kcli quota explain alice
   kcli quota explain alice --client billing-1 --ip 10.1.2.3
-  kcli quota explain ANONYMOUS --client billing-1     who has not logged in
+  kcli quota explain ANONYMOUS --client billing-1     an unauthenticated client
 
-The first of these that has a quota holds, for each limit: the user's client, the user's clients by default, the user;
-the same for users by default; the client, clients by default.";
+For each limit, the first entity that has a quota applies, in this order: the user with the client ID, \
+the user with the default client ID, the user alone; the same three for the default user; the client ID \
+alone, the default client ID.";
 
-/// Which quota holds for this client, and whom it is for.
+/// Show which quotas apply to a client, and for which entity each is defined.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Explain {
-    /// Who has logged in: a user's name
+    /// The name of the authenticated user
     #[arg(value_name = "USER", add = ArgValueCompleter::new(complete::users))]
     user: String,
-    /// With this client.id [default: one that no quota names]
+    /// The client's client.id [default: one that has no quota of its own]
     #[arg(long, value_name = "ID")]
     client: Option<String>,
-    /// From this address [default: one that no quota names]
+    /// The client's IP address [default: one that has no quota of its own]
     #[arg(long, value_name = "ADDRESS", visible_alias = "host")]
     ip: Option<IpAddr>,
 }

@@ -14,17 +14,17 @@ use crate::output::note;
 const EXAMPLES: &str = "\
 Examples:
   kcli quota list                    all quotas
-  kcli quota list user alice         those that name her, also for one of her clients
+  kcli quota list user alice         alice's quotas, including per-client ones
   kcli quota list client billing-1";
 
 /// List quotas.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct List {
-    /// Only those for these: user, client or ip
+    /// List only quotas of this entity type: user, client or ip
     #[arg(value_name = "KIND", value_parser = whom::kind)]
     kind: Option<Kind>,
-    /// Only those that name this one; or default
+    /// List only quotas for this entity name, or `default` for the default quotas
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::users))]
     name: Option<String>,
     #[command(flatten)]

@@ -22,16 +22,16 @@ use crate::failure::Result;
 /// Verbs on quotas.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Limit a user, a client or an address, or change the limits
+    /// Create or change the quotas of a user, client ID or IP address
     #[command(visible_alias = "set")]
     Create(create::Create),
     /// List quotas
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Lift limits: shows them, then asks
+    /// Delete quotas, after a preview and a confirmation
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
-    /// Which quota holds for this client, and whom it is for
+    /// Show which quotas apply to a client, and for which entity each is defined
     Explain(explain::Explain),
 }
 

@@ -22,10 +22,10 @@ pub(super) enum Kind {
 /// An entity with a quota.
 #[derive(Debug, Args)]
 pub(super) struct Whom {
-    /// Whom it is for: a user, a client (by its client.id) or an ip
+    /// The entity type: user, client (a client.id) or ip
     #[arg(value_name = "KIND", value_parser = kind)]
     kind: Kind,
-    /// The name or address; or default, for each that has no quota of its own
+    /// The entity's name or IP address, or `default` for every entity without a quota of its own
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::users))]
     name: String,
     #[command(flatten)]
@@ -35,10 +35,10 @@ pub(super) struct Whom {
 /// What can be said beside a kind and a name.
 #[derive(Debug, Args)]
 pub(super) struct More {
-    /// Only this client of the user, by its client.id; or default, for each of the user's clients
+    /// Select only this client.id of the user, or `default` for each of the user's clients
     #[arg(long, value_name = "ID")]
     client: Option<String>,
-    /// Take default for a name: there is a user or client called so
+    /// Treat `default` as a literal name, for a user or client that has this name
     #[arg(long)]
     literal: bool,
 }

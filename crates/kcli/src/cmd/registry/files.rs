@@ -23,14 +23,15 @@ const LATIN_1_NAMES: [&str; 5] = [
 /// A subject, and a schema for it.
 #[derive(Debug, Args)]
 pub(crate) struct SchemaFile {
-    /// The subject; that of a topic's values is TOPIC-value
+    /// The subject. The subject for a topic's record values is TOPIC-value
     pub(super) subject: String,
-    /// The schema's file, or - for standard input
+    /// The schema file, or - for standard input
     file: PathBuf,
-    /// The schema's type, if it cannot be told from the file
+    /// The schema type, if it cannot be detected from the file
     #[arg(long, value_name = "TYPE", ignore_case = true)]
     r#type: Option<Type>,
-    /// What the schema calls another one, and where that is; as often as needed. Without a version it is the latest
+    /// A schema reference: the name used in the schema, and the subject and version (by default the latest) that it
+    /// refers to; may be repeated
     #[arg(long = "reference", value_name = "NAME=SUBJECT[@VERSION]", value_parser = reference)]
     references: Vec<Value>,
 }

@@ -14,15 +14,15 @@ use crate::failure::Result;
 /// What the registry has.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Subjects: the names under which versions of a schema are kept, such as TOPIC-value
+    /// List, describe and delete subjects, the names under which schema versions are registered
     #[command(subcommand)]
     Subject(subject::Command),
-    /// Register, show, test and compare schemas
+    /// Register, show, check and compare schemas
     #[command(subcommand)]
     Schema(schema::Command),
-    /// Show or set how a new version has to fit the earlier ones
+    /// Show or set the schema compatibility level
     Config(settings::Config),
-    /// Show or set whether changes are taken
+    /// Show or set the registry mode: read-write, read-only or import
     Mode(settings::Mode),
 }
 

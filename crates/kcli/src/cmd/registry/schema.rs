@@ -16,7 +16,7 @@ const CONTEXT_LINES: usize = 3;
 /// Verbs on schemas.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Make a schema the next version of a subject, unless the subject has it
+    /// Register a schema as the next version of a subject, unless the subject already has it
     #[command(
         after_help = "Examples:\n  kcli registry schema register ciudades-value ciudad.avsc\n  \
                             kcli registry schema register pedidos-value pedido.proto --reference cliente.proto=cliente"
@@ -24,9 +24,9 @@ pub(crate) enum Command {
     Register(Register),
     /// Print a schema
     Get(Get),
-    /// Would a subject take this schema? Exit code 1 and the reasons if not
+    /// Check whether a schema is compatible with a subject; if not, print the reasons and exit with 1
     Check(SchemaFile),
-    /// Show how two versions of a subject differ
+    /// Show the differences between two versions of a subject
     Diff(Diff),
 }
 
@@ -34,7 +34,7 @@ pub(crate) enum Command {
 pub(crate) struct Register {
     #[command(flatten)]
     schema: SchemaFile,
-    /// Sort what has no order, so that schemas that differ only in that get one id
+    /// Normalize the schema, so that schemas that differ only in insignificant ordering get the same ID
     #[arg(long)]
     normalize: bool,
 }
@@ -44,10 +44,10 @@ pub(crate) struct Get {
     /// The subject
     #[arg(required_unless_present = "id", conflicts_with = "id")]
     subject: Option<String>,
-    /// The version
+    /// The schema version
     #[arg(default_value = "latest")]
     version: String,
-    /// The schema with this id instead, as records name it
+    /// Print the schema with this schema ID, as found in records, instead of a subject's version
     #[arg(long)]
     id: Option<i32>,
 }
@@ -56,7 +56,7 @@ pub(crate) struct Get {
 pub(crate) struct Diff {
     /// The subject
     subject: String,
-    /// The older version [default: the one before the newer]
+    /// The older version [default: the version before the newer one]
     from: Option<i64>,
     /// The newer version [default: the latest]
     to: Option<i64>,

@@ -22,36 +22,36 @@ const LEVELS: [&str; 7] = [
 /// Whose setting it is.
 #[derive(Debug, Args)]
 struct Scope {
-    /// A subject, or a context as :.NAME: [default: all subjects that have no setting of their own]
+    /// A subject, or a context as :.NAME: [default: the global setting, for subjects without their own]
     subject: Option<String>,
-    /// Take its own setting away
+    /// Remove the setting of the subject or context
     #[arg(long, conflicts_with = "set")]
     reset: bool,
 }
 
-/// Show or set how a new version has to fit the earlier ones.
+/// Show or set the schema compatibility level.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "backward: consumers with the new version read old records. forward: consumers with the old one \
-                        read new records.\nfull: both. _transitive: not only for the latest version, but for all."
+    after_help = "backward: consumers with the new schema can read old records.\nforward: consumers with the old schema \
+                        can read new records.\nfull: both.\nThe _transitive levels check all earlier versions, not only the latest."
 )]
 pub(crate) struct Config {
     #[command(flatten)]
     scope: Scope,
-    /// The new level
+    /// The new compatibility level
     #[arg(long, value_name = "LEVEL", ignore_case = true, value_parser = PossibleValuesParser::new(LEVELS))]
     set: Option<String>,
 }
 
-/// Show or set whether changes are taken.
+/// Show or set the registry mode: read-write, read-only or import.
 #[derive(Debug, Args)]
 pub(crate) struct Mode {
     #[command(flatten)]
     scope: Scope,
-    /// The new mode. With import, schemas come with their ids
+    /// The new mode. In import mode, schemas are registered with their existing IDs
     #[arg(long, value_name = "MODE", ignore_case = true, value_parser = ["readwrite", "readonly", "import"])]
     set: Option<String>,
-    /// Begin an import although there are schemas
+    /// Switch to import mode even if schemas already exist
     #[arg(long, requires = "set")]
     force: bool,
 }

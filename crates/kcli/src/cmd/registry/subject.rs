@@ -12,10 +12,10 @@ use crate::output::{Rows, fact};
 /// Verbs on subjects.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// List subjects, each with its latest version
+    /// List subjects with their latest version
     #[command(visible_alias = "ls")]
     List {
-        /// Also those that were deleted softly
+        /// Include soft-deleted subjects
         #[arg(long)]
         deleted: bool,
     },
@@ -24,20 +24,21 @@ pub(crate) enum Command {
         /// The subject
         subject: String,
     },
-    /// Delete subjects, or one version. Softly unless --permanent: records that name their ids stay readable
+    /// Delete subjects or one version. Without --permanent this is a soft delete, and records that use the schemas
+    /// stay readable
     #[command(visible_alias = "rm")]
     Delete(Delete),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Delete {
-    /// Their names
+    /// The subjects to delete
     #[arg(required = true, value_name = "SUBJECT")]
     subjects: Vec<String>,
-    /// Only this version
+    /// Delete only this version
     #[arg(long, value_name = "N")]
     version: Option<i32>,
-    /// For good, after a soft deletion: records that name their ids can never be read again
+    /// Delete permanently, after a soft delete. Records that use these schema IDs can no longer be deserialized
     #[arg(long)]
     permanent: bool,
 }

@@ -13,22 +13,23 @@ use crate::items::{self, Item};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  kcli security certify 2 kafka-2.example.com        another certificate for node 2
-  kcli security certify 4 kafka-4.example.com        a new node
+  kcli security certify 2 kafka-2.example.com        renew the certificate of node 2
+  kcli security certify 4 kafka-4.example.com        issue a certificate for a new node
 
-Replace node.pem on the node: new connections get the new certificate within seconds. For a new node, copy a
-server.properties of the others too, with its own node.id and addresses, and add User:node-4 to super.users of all.";
+Replace node.pem on the node; new connections use the new certificate within seconds. For a new node, \
+also copy the server.properties of another node, change its node.id and addresses, and add User:node-4 \
+to super.users on every node.";
 
-/// Make another certificate with the issuer that `init` made.
+/// Issue a TLS certificate from the CA that `init` created, for a new node or as a renewal.
 #[derive(Debug, Args)]
 pub(crate) struct Certify {
-    /// The node's id
+    /// The node ID
     #[arg(value_name = "ID")]
     id: usize,
-    /// The names or addresses by which clients and other nodes reach it
+    /// The host names or IP addresses at which clients and other nodes reach the node
     #[arg(value_name = "HOST", required = true)]
     hosts: Vec<String>,
-    /// The folder that `init` made
+    /// The directory that `kcli security init` created
     #[arg(long, value_name = "DIRECTORY", default_value = "cluster")]
     dir: PathBuf,
 }

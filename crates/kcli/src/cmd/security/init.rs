@@ -15,29 +15,29 @@ Examples:
   kcli security init kafka-1.example.com kafka-2.example.com kafka-3.example.com
   kcli security init 10.0.0.1 --dir one-node --data-dir /srv/raudal
 
-Then copy the files of each node to its /etc/raudal, for the user that runs the server, and start it:
+Then copy each node's files to its /etc/raudal, make the server's user their owner, and start the node:
   scp cluster/node-1/* root@kafka-1.example.com:/etc/raudal/
   ssh root@kafka-1.example.com 'chown raudal /etc/raudal/* && systemctl restart raudal'
 
-And here:
+Then create users and ACLs from this machine:
   kcli --command-config cluster/admin.properties user create alice
   kcli --command-config cluster/admin.properties acl create alice read,write topic payments
 
-Keep ca.key where no one else reads it: with it, anyone can make nodes.";
+Keep ca.key secret: anyone who has it can issue node certificates.";
 
-/// Make certificates, the nodes' server.properties and an administrator for a new cluster.
+/// Generate TLS certificates, each node's server.properties and admin credentials for a new cluster.
 #[derive(Debug, Args)]
 pub(crate) struct Init {
-    /// The nodes, by the names or addresses by which clients and other nodes reach them
+    /// The host name or IP address of each node, as clients and other nodes reach it
     #[arg(value_name = "HOST", required = true)]
     hosts: Vec<String>,
-    /// The folder to make
+    /// The directory to create for the generated files
     #[arg(long, value_name = "DIRECTORY", default_value = "cluster")]
     dir: PathBuf,
-    /// Where the nodes will have these files
+    /// The directory in which the files will be installed on the nodes
     #[arg(long, value_name = "DIRECTORY", default_value = "/etc/raudal")]
     install_dir: String,
-    /// Where the nodes will have their data
+    /// The data directory on the nodes
     #[arg(long, value_name = "DIRECTORY", default_value = "/var/lib/raudal")]
     data_dir: String,
 }

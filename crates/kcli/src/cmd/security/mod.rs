@@ -18,10 +18,10 @@ pub(crate) use found::{Shared, is_reserved_key, write_all};
 /// Verbs on the files of a locked cluster.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Make certificates, the nodes' server.properties and an administrator for a new cluster
+    /// Generate TLS certificates, each node's server.properties and admin credentials for a new cluster
     #[command(after_help = init::EXAMPLES)]
     Init(init::Init),
-    /// Make another certificate with the issuer that `init` made: a new node, or an old certificate
+    /// Issue a TLS certificate from the CA that `init` created, for a new node or as a renewal
     #[command(after_help = certify::EXAMPLES)]
     Certify(certify::Certify),
 }

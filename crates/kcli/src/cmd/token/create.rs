@@ -18,21 +18,21 @@ use crate::{complete, when};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli token create                                  for yourself
-  kcli token create --lifetime 7d --renewer airflow  airflow may renew it and end it, too
-  kcli token create --owner billing                  with billing's rights
+  kcli token create                                  a token that you own
+  kcli token create --lifetime 7d --renewer airflow  airflow may also renew and expire it
+  kcli token create --owner billing                  a token with the permissions of billing
 
-All who have the secret can act as the owner, until the token ends. It needs renewing before it expires: `kcli token renew`.
-Brokers that know SCRAM-SHA-256 only want that as sasl.mechanism.";
+Anyone who has the secret can authenticate as the owner until the token expires. Renew the token before \
+then with `kcli token renew`. If the brokers enable only SCRAM-SHA-256, set sasl.mechanism to that.";
 
-/// Make a token, and show its secret once.
+/// Create a delegation token and print its secret once.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Create {
-    /// Whose rights it gives: a user's name [default: who asks]
+    /// The token's owner, whose permissions the token grants [default: the authenticated user]
     #[arg(long, value_name = "USER", value_parser = words::user, add = ArgValueCompleter::new(complete::users))]
     owner: Option<Principal>,
-    /// Who may renew it and end it, beside its owner; as often as needed
+    /// A user who may renew and expire the token, in addition to its owner; may be repeated
     #[arg(
         long,
         value_name = "USER",
@@ -41,7 +41,7 @@ pub(crate) struct Create {
         add = ArgValueCompleter::new(complete::users)
     )]
     renewer: Vec<Principal>,
-    /// Until when it can be renewed: 12h, 7d [default: what the brokers allow]
+    /// The maximum lifetime, up to which the token can be renewed, such as 12h or 7d [default: the brokers' limit]
     #[arg(long, value_name = "TIME", value_parser = when::duration)]
     lifetime: Option<Duration>,
 }

@@ -10,13 +10,13 @@ use crate::items::{self, Item};
 
 const GONE: ErrorCode = ErrorCode::DelegationTokenNotFound;
 
-/// End tokens at once: they are good for no more logins.
+/// Expire delegation tokens immediately, so that clients can no longer authenticate with them.
 #[derive(Debug, Args)]
 pub(crate) struct Delete {
-    /// Their ids
+    /// The token IDs
     #[arg(required = true, value_name = "TOKEN")]
     tokens: Vec<String>,
-    /// Do not complain about tokens that are not there
+    /// Do not fail if a token does not exist
     #[arg(long)]
     if_exists: bool,
 }

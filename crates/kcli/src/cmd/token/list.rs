@@ -11,11 +11,13 @@ use crate::failure::Result;
 use crate::output::{Rows, fact};
 use crate::{complete, when};
 
-/// List tokens: your own, those that you may renew, and those that rules let you see.
+/// List the delegation tokens that you own, may renew, or may describe according to the ACLs.
 #[derive(Debug, Args)]
-#[command(after_help = "To see those of others: kcli acl create YOU describe-tokens user OWNER")]
+#[command(
+    after_help = "To list another user's tokens: kcli acl create YOU describe-tokens user OWNER"
+)]
 pub(crate) struct List {
-    /// Only those that this user owns or may renew; as often as needed
+    /// List only tokens that this user owns or may renew; may be repeated
     #[arg(
         long,
         value_name = "USER",

@@ -15,14 +15,14 @@ use crate::failure::Result;
 /// Verbs on tokens.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Make a token, and show its secret once
+    /// Create a delegation token and print its secret once
     Create(create::Create),
-    /// List tokens
+    /// List delegation tokens
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Let tokens live longer
+    /// Renew delegation tokens to extend their expiry time
     Renew(renew::Renew),
-    /// End tokens at once
+    /// Expire delegation tokens immediately
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
 }

@@ -15,16 +15,16 @@ Examples:
   kcli token renew 25MHMRiSSWuvOdJU_9iVGw
   kcli token renew 25MHMRiSSWuvOdJU_9iVGw --lifetime 12h
 
-`kcli token list` shows until when a token can be renewed.";
+`kcli token list` shows the time until which each token can be renewed.";
 
-/// Let tokens live longer.
+/// Renew delegation tokens to extend their expiry time.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Renew {
-    /// Their ids
+    /// The token IDs
     #[arg(required = true, value_name = "TOKEN")]
     tokens: Vec<String>,
-    /// How long from now on: 12h, 7d [default: what the brokers allow]
+    /// The time from now until the token expires, such as 12h or 7d [default: the brokers' limit]
     #[arg(long, value_name = "TIME", value_parser = when::duration)]
     lifetime: Option<Duration>,
 }

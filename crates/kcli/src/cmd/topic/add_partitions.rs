@@ -10,13 +10,13 @@ use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 use crate::topics;
 
-/// Give a topic more partitions. The events of a key may then go to another partition than before.
+/// Add partitions to a topic. Records with a given key may then go to a different partition than before.
 #[derive(Debug, Args)]
 pub(crate) struct AddPartitions {
     /// The topic
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
-    /// The total number of partitions
+    /// The new total number of partitions
     #[arg(
         long,
         alias = "partitions",
@@ -24,10 +24,10 @@ pub(crate) struct AddPartitions {
         conflicts_with = "by"
     )]
     to: Option<usize>,
-    /// How many partitions to add
+    /// The number of partitions to add
     #[arg(long, value_name = "MORE")]
     by: Option<usize>,
-    /// Refused: the number could be the total or the difference
+    /// Rejected, because the number could mean the total or the increase
     #[arg(hide = true)]
     bare: Option<String>,
 }

@@ -17,25 +17,25 @@ use crate::topics::{self, config_value};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli topic create cities -p 6 -r 3                        six partitions, three replicas of each
+  kcli topic create cities -p 6 -r 3                        six partitions, replication factor 3
   kcli topic create cities -p 6 -r 3 -c min.insync.replicas=2
-  kcli topic create cities --replica-assignment 1:2:3,2:3:1 two partitions, brokers by hand
+  kcli topic create cities --replica-assignment 1:2:3,2:3:1 two partitions, assigned manually
   kcli topic create cities -p 6 -r 3 --if-not-exists --dry-run";
 
 /// Create topics.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Create {
-    /// Their names
+    /// The names of the topics to create
     #[arg(required = true, value_name = "TOPIC")]
     topics: Vec<String>,
-    /// How many partitions [default: the broker's num.partitions]
+    /// The number of partitions [default: the broker's num.partitions]
     #[arg(short = 'p', long, value_name = "N")]
     partitions: Option<i32>,
-    /// How many replicas of each [default: the broker's default.replication.factor]
+    /// The number of replicas of each partition [default: the broker's default.replication.factor]
     #[arg(short = 'r', long, value_name = "N")]
     replication_factor: Option<i16>,
-    /// A config of the topic, as often as needed
+    /// Set a topic config; may be repeated
     #[arg(
         short = 'c',
         long,
@@ -44,7 +44,7 @@ pub(crate) struct Create {
         add = ArgValueCompleter::new(complete::topic_settings)
     )]
     config: Vec<(String, String)>,
-    /// Brokers of each partition, first the preferred leader: 1:2,2:3 is two partitions
+    /// The broker IDs for each partition, preferred leader first. For example, 1:2,2:3 creates two partitions
     #[arg(
         long,
         value_name = "IDS",
@@ -52,13 +52,13 @@ pub(crate) struct Create {
         conflicts_with_all = ["partitions", "replication_factor"]
     )]
     replica_assignment: Option<Assignment>,
-    /// Do not complain about topics that exist
+    /// Do not fail if a topic already exists
     #[arg(long)]
     if_not_exists: bool,
-    /// Return as soon as the topic is created, even if its leaders are not elected yet
+    /// Return as soon as the topic is created, without waiting for its leaders to be elected
     #[arg(long)]
     no_wait: bool,
-    /// Wait until every partition has a leader (this is the default)
+    /// Wait until every partition has a leader (the default)
     #[arg(long, hide = true)]
     wait: bool,
 }

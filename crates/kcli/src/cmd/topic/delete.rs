@@ -13,13 +13,13 @@ use crate::topics;
 /// The topic with the committed offsets of all groups.
 const OFFSETS: &str = "__consumer_offsets";
 
-/// Delete topics and all their events.
+/// Delete topics and all their records.
 #[derive(Debug, Args)]
 pub(crate) struct Delete {
-    /// Their names
+    /// The topics to delete
     #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<String>,
-    /// Do not complain about topics that do not exist
+    /// Do not fail if a topic does not exist
     #[arg(long)]
     if_exists: bool,
 }

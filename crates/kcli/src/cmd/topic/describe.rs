@@ -26,27 +26,28 @@ use crate::{complete, topics};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli topic describe cities                    all about one topic
-  kcli topic describe --under-replicated        partitions of any topic with replicas out of sync
-  kcli topic describe --unavailable             partitions without a leader
-  kcli topic describe cities --under-min-isr    where acks=all is refused now
-  kcli topic describe cities --section groups   who reads it
-  kcli topic describe cities --at @-2h          what it looked like, also if it is deleted by now
+  kcli topic describe cities                    describe one topic
+  kcli topic describe --under-replicated        under-replicated partitions of all topics
+  kcli topic describe --unavailable             offline partitions, which have no leader
+  kcli topic describe cities --under-min-isr    partitions that reject writes with acks=all
+  kcli topic describe cities --section groups   the groups that consume the topic
+  kcli topic describe cities --at @-2h          the topic two hours ago, even if since deleted
 
-ELR are replicas that have every acknowledged event though they left the ISR; LAST ELR those that
-may have. OFFLINE replicas are on brokers or disks that are down. EPOCH counts the leaders so far.";
+ELR lists the eligible leader replicas, which have left the ISR but have every acknowledged record. LAST \
+ELR lists replicas that may have them all. OFFLINE lists replicas on brokers or disks that are down. \
+EPOCH is the leader epoch.";
 
-/// Show partitions, leaders, replicas and configs of topics.
+/// Show the partitions, leaders, replicas, ISR and configs of topics.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Describe {
-    /// Their names; all topics, if none is given with one of the filters
+    /// The topics to describe. With a partition filter, the default is all topics
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<String>,
-    /// Only these parts
+    /// Show only these sections
     #[arg(long, value_name = "PART", value_delimiter = ',', default_values = ["summary", "partitions", "configs"])]
     section: Vec<Part>,
-    /// As it was at this time, as @-2h or @2026-01-31T03:12; with the configs that were set on it
+    /// Show the topic and its config overrides as they were at this time, such as @-2h or @2026-01-31T03:12
     #[arg(long, value_name = "@TIME", value_parser = words::moment, allow_hyphen_values = true, requires = "topics")]
     at: Option<TimestampMs>,
     #[command(flatten)]
@@ -58,23 +59,23 @@ enum Part {
     Summary,
     Partitions,
     Configs,
-    /// Who reads it. Asks all groups of the cluster, therefore only on request.
+    /// The groups that consume the topic. Not shown by default, because it queries every group.
     Groups,
 }
 
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 struct Filter {
-    /// Only partitions with replicas out of sync
+    /// Show only under-replicated partitions, which have replicas outside the ISR
     #[arg(long, visible_alias = "under-replicated-partitions")]
     under_replicated: bool,
-    /// Only partitions without a leader
+    /// Show only offline partitions, which have no leader
     #[arg(long, visible_alias = "unavailable-partitions")]
     unavailable: bool,
-    /// Only partitions with fewer replicas in sync than min.insync.replicas
+    /// Show only partitions whose ISR is smaller than min.insync.replicas
     #[arg(long, visible_alias = "under-min-isr-partitions")]
     under_min_isr: bool,
-    /// Only partitions with exactly min.insync.replicas in sync
+    /// Show only partitions whose ISR size equals min.insync.replicas
     #[arg(long, visible_alias = "at-min-isr-partitions")]
     at_min_isr: bool,
 }

@@ -15,13 +15,13 @@ use crate::output::{Cell, Column, Rows, Tone, fact};
 /// List topics.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// The cluster's own topics, too
+    /// Include internal topics
     #[arg(long)]
     internal: bool,
-    /// Only names that match
+    /// List only topics whose names match this regular expression
     #[arg(long, value_name = "RE")]
     regex: Option<Regex>,
-    /// More columns (as -o wide)
+    /// Show more columns (the same as -o wide)
     #[arg(long)]
     detail: bool,
 }

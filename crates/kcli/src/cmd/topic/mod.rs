@@ -23,21 +23,21 @@ pub(crate) enum Command {
     /// List topics
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Show partitions, leaders, replicas and configs of topics
+    /// Show the partitions, leaders, replicas, ISR and configs of topics
     Describe(describe::Describe),
-    /// Delete topics and all their events
+    /// Delete topics and all their records
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
-    /// Give a topic more partitions
+    /// Add partitions to a topic
     #[command(alias = "alter")]
     AddPartitions(add_partitions::AddPartitions),
-    /// Show the first and the next offset of each partition
+    /// Show the start and end offsets of each partition
     Offsets(offsets::Offsets),
-    /// Delete the oldest events of a topic
+    /// Delete the records of a topic before an offset or a time
     Trim(trim::Trim),
-    /// Write events, as `kcli produce`
+    /// Produce records to a topic (the same as `kcli produce`)
     Produce(Box<super::produce::Produce>),
-    /// Read events, as `kcli consume`
+    /// Consume records from topics (the same as `kcli consume`)
     Consume(Box<super::consume::Consume>),
 }
 

@@ -13,19 +13,19 @@ use crate::failure::{Failure, Result};
 use crate::output::{Cell, Output, Report, Rows, fact, note};
 use crate::{complete, topics, when};
 
-/// Show the first and the next offset of each partition.
+/// Show the start and end offsets of each partition.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "COUNT counts offsets. Markers of transactions, and aborted and compacted events, have one too."
+    after_help = "COUNT is a number of offsets. It includes transaction markers, aborted records and records removed by compaction."
 )]
 pub(crate) struct Offsets {
     /// The topics
     #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<String>,
-    /// One position instead: earliest, latest, max-timestamp or @TIME
+    /// Show only the offset at this position: earliest, latest, max-timestamp or @TIME
     #[arg(long, value_name = "PLACE")]
     at: Option<String>,
-    /// Only these partitions, with commas between
+    /// Show only these partitions, comma-separated
     #[arg(short = 'p', long, value_name = "N", value_delimiter = ',')]
     partitions: Option<Vec<i32>>,
 }

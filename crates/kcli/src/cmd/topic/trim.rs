@@ -10,16 +10,16 @@ use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 use crate::{complete, numbers, topics, when};
 
-/// Delete the oldest events of a topic.
+/// Delete the records of a topic before an offset or a time.
 #[derive(Debug, Args)]
 pub(crate) struct Trim {
     /// The topic
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
-    /// The first event to keep: an offset, @TIME, or end to delete all there is
+    /// The first record to keep, as an offset or @TIME; `end` deletes all records
     #[arg(long, value_name = "OFFSET|@TIME|end")]
     before: String,
-    /// Only these partitions, with commas between
+    /// Trim only these partitions, comma-separated
     #[arg(short = 'p', long, value_name = "N", value_delimiter = ',')]
     partitions: Option<Vec<i32>>,
 }

@@ -16,27 +16,28 @@ use crate::items::{self, Item};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli txn abort orders-1                        in all its partitions; its producer is fenced
-  kcli txn abort --hanging                       all that `kcli txn producers --hanging` finds
-  kcli txn abort -p cities/0 --start-offset 42   one hanging transaction
+  kcli txn abort orders-1                        abort in all its partitions and fence the producer
+  kcli txn abort --hanging                       abort all that `kcli txn producers --hanging` finds
+  kcli txn abort -p cities/0 --start-offset 42   abort one hanging transaction
 
-The last two write an abort marker into a partition, without the coordinator. That is refused for a \
-transaction that a coordinator still has: it could be committed, and would lack that partition's events.";
+The last two forms write an abort marker directly to a partition, bypassing the transaction coordinator. \
+This is rejected for a transaction that a coordinator still tracks, because it could then be committed \
+without that partition's records.";
 
 /// Abort an open or hanging transaction.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, group(ArgGroup::new("which").required(true)))]
 pub(crate) struct Abort {
-    /// Transactional ids whose open transaction is aborted, and whose producer is fenced
+    /// The transactional IDs whose open transactions to abort. Their producers are fenced
     #[arg(value_name = "ID", group = "which", add = ArgValueCompleter::new(complete::transactional_ids))]
     ids: Vec<String>,
-    /// All hanging transactions
+    /// Abort all hanging transactions
     #[arg(long, group = "which")]
     hanging: bool,
-    /// The transaction that begins at this offset of the partition
+    /// Abort the transaction that starts at this offset of the partition
     #[arg(long, value_name = "OFFSET", group = "which", requires = "partition")]
     start_offset: Option<Offset>,
-    /// Where to look for hanging transactions
+    /// The topic or partition in which to look for hanging transactions
     #[arg(
         short = 'p',
         long,
@@ -46,7 +47,7 @@ pub(crate) struct Abort {
         add = ArgValueCompleter::new(complete::partitions)
     )]
     partition: Option<Name>,
-    /// With --start-offset: write the marker even if the transaction may not hang
+    /// With --start-offset, write the abort marker even if the transaction might not be hanging
     #[arg(long, conflicts_with_all = ["ids", "hanging"])]
     force: bool,
 }

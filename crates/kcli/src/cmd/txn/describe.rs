@@ -11,11 +11,11 @@ use crate::failure::Result;
 use crate::output::{Cell, Rows, fact};
 use crate::{complete, quantity, when};
 
-/// Show the last transaction of an id.
+/// Show the latest transaction of each given transactional ID.
 #[derive(Debug, Args)]
-#[command(after_help = "PARTITIONS are those that have no marker of the transaction yet.")]
+#[command(after_help = "PARTITIONS lists the partitions that have no transaction marker yet.")]
 pub(crate) struct Describe {
-    /// The transactional ids
+    /// The transactional IDs
     #[arg(required = true, value_name = "ID", add = ArgValueCompleter::new(complete::transactional_ids))]
     ids: Vec<String>,
 }

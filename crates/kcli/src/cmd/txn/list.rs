@@ -14,22 +14,23 @@ use crate::wording::known_state;
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli txn list                                      each id, with the state of its last transaction
-  kcli txn list --state ongoing --older-than 1m      what holds read_committed consumers back
+  kcli txn list                                      each ID with the state of its latest transaction
+  kcli txn list --state ongoing --older-than 1m      transactions that block read_committed consumers
 
-A hanging transaction is one that no coordinator has, so it is not here: see `kcli txn producers --hanging`.";
+Hanging transactions are not listed, because no coordinator tracks them. Find them with `kcli txn \
+producers --hanging`.";
 
-/// List transactional ids.
+/// List transactional IDs and their transaction state.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct List {
-    /// Only ids in these states: ongoing, complete-commit, complete-abort, empty …
+    /// List only IDs in these states, such as ongoing, complete-commit, complete-abort or empty
     #[arg(long, value_name = "STATE", value_delimiter = ',', value_parser = |text: &str| known_state(STATES, text))]
     state: Vec<String>,
-    /// Only ids whose last transaction began longer ago: 30s, 5m
+    /// List only IDs whose latest transaction started longer ago than this, such as 30s or 5m
     #[arg(long, value_name = "DURATION", value_parser = when::duration)]
     older_than: Option<Duration>,
-    /// Only ids that match this regular expression as a whole
+    /// List only IDs that fully match this regular expression
     #[arg(long, value_name = "REGEX")]
     regex: Option<String>,
 }

@@ -14,12 +14,12 @@ use crate::failure::Result;
 /// Verbs on transactions.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// List transactional ids
+    /// List transactional IDs and their transaction state
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Show the last transaction of an id
+    /// Show the latest transaction of each given transactional ID
     Describe(describe::Describe),
-    /// Show who writes to partitions, and find hanging transactions
+    /// Show the producers of partitions and find hanging transactions
     Producers(producers::Producers),
     /// Abort an open or hanging transaction
     Abort(abort::Abort),

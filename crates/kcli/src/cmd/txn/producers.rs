@@ -16,27 +16,27 @@ use crate::{complete, when};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli txn producers cities/0          all producers that the partition remembers
-  kcli txn producers cities --open     why read_committed consumers of the topic wait
-  kcli txn producers --hanging         in all topics; the exit code is 10 if there are any
+  kcli txn producers cities/0          all producers that the partition has state for
+  kcli txn producers cities --open     open transactions that block read_committed consumers
+  kcli txn producers --hanging         search all topics; exit with 10 if any are found
 
 TRANSACTION is one of:
-  open        its coordinator ends it, at its timeout at the latest
-  hanging     no coordinator is going to end it: see `kcli txn abort --hanging`
-  unclaimed   no coordinator names it to this user. It counts as hanging 15 minutes after its last event,
-              if all coordinators are up and the user may describe all ids";
+  open        the coordinator will end it, at the latest when it times out
+  hanging     no coordinator will end it; see `kcli txn abort --hanging`
+  unclaimed   no coordinator reports it to this user. It counts as hanging 15 minutes after its last record,
+              if all coordinators are up and the user may describe all transactional IDs";
 
-/// Show who writes to partitions, and find hanging transactions.
+/// Show the producers of partitions and find hanging transactions.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Producers {
-    /// Topics or partitions; all if none is given
+    /// The topics or partitions to inspect [default: all]
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
     partitions: Vec<Name>,
-    /// Only producers with an open transaction
+    /// Show only producers with an open transaction
     #[arg(long)]
     open: bool,
-    /// Only producers with a hanging transaction
+    /// Show only producers with a hanging transaction
     #[arg(long, conflicts_with = "open")]
     hanging: bool,
 }

@@ -15,33 +15,34 @@ use crate::items::{self, Item};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli user create alice                           asks for the password
-  kcli user create alice --generate                makes one, and shows it once
-  kcli user create alice --password-stdin < file   reads one line
-  kcli user create alice --replace                 gives her a new password
+  kcli user create alice                           prompt for the password
+  kcli user create alice --generate                generate a password and print it once
+  kcli user create alice --password-stdin < file   read the password from the first line
+  kcli user create alice --replace                 change the password
 
-A user may do nothing at first, if the brokers have an authorizer: see `kcli acl create`.";
+If the brokers have an authorizer, a new user has no permissions. Grant them with `kcli acl create`.";
 
-/// Create a user, or give one a new password.
+/// Create a SASL/SCRAM user, or change a user's password.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Create {
-    /// The user's name
+    /// The user name
     #[arg(value_name = "USER")]
     user: String,
-    /// Read the password from standard input: its first line
+    /// Read the password from the first line of standard input
     #[arg(long, conflicts_with = "generate")]
     password_stdin: bool,
-    /// Make a password, and print it
+    /// Generate a password and print it
     #[arg(long)]
     generate: bool,
-    /// How the user logs in: SCRAM-SHA-512 or SCRAM-SHA-256
+    /// The SASL mechanism: SCRAM-SHA-512 or SCRAM-SHA-256
     #[arg(long, value_name = "NAME", default_value = "SCRAM-SHA-512", value_parser = mechanism::parse)]
     mechanism: Hash,
-    /// How often the password is hashed: 4096 to 16384. More is slower, also for those who guess
+    /// The SCRAM iteration count, from 4096 to 16384. A higher count slows down both authentication and password
+    /// guessing
     #[arg(long, value_name = "N", default_value_t = 4096)]
     iterations: i32,
-    /// Give a user who exists a new password. The old one is deleted, for all mechanisms
+    /// Change the password of an existing user. The old credentials are deleted for all mechanisms
     #[arg(long)]
     replace: bool,
 }

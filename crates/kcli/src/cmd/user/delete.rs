@@ -10,16 +10,16 @@ use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 
-/// Delete users, so that they can no longer log in. Their connections stay, and so do rules about them.
+/// Delete SASL/SCRAM users, so that they can no longer authenticate. Their open connections and their ACLs remain.
 #[derive(Debug, Args)]
 pub(crate) struct Delete {
-    /// Their names
+    /// The users to delete
     #[arg(required = true, value_name = "USER", add = ArgValueCompleter::new(complete::users))]
     users: Vec<String>,
-    /// Delete the password of one mechanism only
+    /// Delete only the credentials for this mechanism
     #[arg(long, value_name = "NAME", value_parser = mechanism::parse)]
     mechanism: Option<Hash>,
-    /// Do not complain about users that do not exist
+    /// Do not fail if a user does not exist
     #[arg(long)]
     if_exists: bool,
 }

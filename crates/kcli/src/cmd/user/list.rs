@@ -9,9 +9,9 @@ use crate::context::Context;
 use crate::failure::Result;
 use crate::output::{Cell, Column, Rows, fact};
 
-/// List users who log in with SCRAM.
+/// List SASL/SCRAM users.
 #[derive(Debug, Args)]
-#[command(after_help = "Users of PLAIN stand in the files of the brokers, and are not listed.")]
+#[command(after_help = "SASL/PLAIN users are defined in the brokers' files and are not listed.")]
 pub(crate) struct List {}
 
 /// Lists them.

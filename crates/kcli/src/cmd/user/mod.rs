@@ -15,12 +15,12 @@ pub(crate) use mechanism::{name as mechanism_name, parse as parse_mechanism};
 /// Verbs on users.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Create a user, or give one a new password
+    /// Create a SASL/SCRAM user, or change a user's password
     Create(create::Create),
-    /// List users
+    /// List SASL/SCRAM users
     #[command(visible_alias = "ls")]
     List(list::List),
-    /// Delete users, so that they can no longer log in
+    /// Delete SASL/SCRAM users, so that they can no longer authenticate
     #[command(visible_alias = "rm")]
     Delete(delete::Delete),
 }

@@ -27,21 +27,21 @@ use crate::{complete, when};
 
 const EXAMPLES: &str = "\
 Examples:
-  kcli group reset teams --to start                     read everything again
-  kcli group reset teams --to -10 --topics cities:0     the last ten of one partition again
-  kcli group reset teams --to @-1h --dry-run            only show what an hour back would be
-  kcli group reset copy --to group:teams --yes          where another group is
-  kcli group reset teams --to current --export > F      keep the offsets; back with --to file:F
+  kcli group reset teams --to start                     consume all records again
+  kcli group reset teams --to -10 --topics cities:0     rewind one partition by ten offsets
+  kcli group reset teams --to @-1h --dry-run            preview a reset to one hour ago
+  kcli group reset copy --to group:teams --yes          copy the offsets of another group
+  kcli group reset teams --to current --export > F      save the offsets; restore with --to file:F
 
-The group must have no members: stop its consumers first. Kafka's own words are understood, too:
---to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by, --to-offset,
---from-file, --all-topics, --topic, --export, --execute.";
+The group must have no members, so stop its consumers first. The options of kafka-consumer-groups are \
+also accepted: --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by, \
+--to-offset, --from-file, --all-topics, --topic, --export and --execute.";
 
-/// Set the offsets from which a group goes on: shows before and after, then asks.
+/// Reset a group's committed offsets, after a preview and a confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Reset {
-    /// The group
+    /// The group ID
     #[arg(value_name = "GROUP", add = ArgValueCompleter::new(complete::groups))]
     group: Option<String>,
     /// Kafka's option for the group
@@ -49,7 +49,7 @@ pub(crate) struct Reset {
     kafkas: Option<String>,
     #[command(flatten)]
     place: Place,
-    /// Only these topics, or some of their partitions, as often as needed [default: all it has read]
+    /// Reset only these topics or partitions; may be repeated [default: all with committed offsets]
     #[arg(
         long,
         visible_alias = "topic",
@@ -59,10 +59,10 @@ pub(crate) struct Reset {
         add = ArgValueCompleter::new(complete::topics)
     )]
     topics: Vec<TopicPart>,
-    /// All topics that it has read (this is the default)
+    /// Reset all topics with committed offsets (the default)
     #[arg(long, hide = true)]
     all_topics: bool,
-    /// Print the new offsets as Kafka's tool does (topic,partition,offset), and change nothing
+    /// Print the new offsets in Kafka's CSV format (topic,partition,offset) without applying them
     #[arg(long)]
     export: bool,
     /// Kafka's --yes

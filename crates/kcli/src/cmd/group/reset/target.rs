@@ -17,7 +17,7 @@ pub(super) struct Place {
         long,
         value_name = "PLACE",
         allow_hyphen_values = true,
-        help = "start, end, @TIME, +N, -N, N, group:OTHER, file:FILE or current"
+        help = "The new position: start, end, @TIME, +N, -N, N, group:OTHER, file:FILE or current"
     )]
     to: Option<String>,
     #[arg(long, hide = true)]
