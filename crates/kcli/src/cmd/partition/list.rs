@@ -34,7 +34,7 @@ pub(crate) struct List {
     /// List only partitions with a replica on this broker
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     broker: Option<i32>,
-    /// List only under-replicated and offline partitions
+    /// List only partitions that are under-replicated, under min ISR or offline
     #[arg(long)]
     unhealthy: bool,
     /// List only partitions whose leader is not the preferred (first) replica
