@@ -15,9 +15,12 @@ test('the leader is killed under open pages: they draw the failover, and records
   const timeline = await open(`${cluster.url()}/timeline`);
   const overview = await open(cluster.url(3));
   const live = await open(`${cluster.url()}/topics/ciudades/records?from=live`);
-  await see(timeline, 'No failover to show');
+  await see(timeline, 'No failovers in this time range');
   await see(overview, 'The cluster is healthy');
-  await overview.getByRole('img', { name: 'Replicas: 2 leader, 3 in sync, 1 in sync' }).first().waitFor();
+  await overview
+    .getByRole('img', { name: 'Replicas: 2 leader, 3 in sync (ISR), 1 in sync (ISR)' })
+    .first()
+    .waitFor();
   await see(live.locator('.badge'), 'live');
 
   await cluster.kcli('dev', 'kill', '2');
@@ -25,8 +28,11 @@ test('the leader is killed under open pages: they draw the failover, and records
   await see(strip, 'Fenced');
   await see(strip, 'New leaders');
   await see(strip, 'Waiting for the broker');
-  await see(overview, 'Down: broker 2');
-  await overview.getByRole('img', { name: 'Replicas: 2 down, 3 leader, 1 in sync' }).first().waitFor();
+  await see(overview, 'Broker 2 is down (fenced)');
+  await overview
+    .getByRole('img', { name: 'Replicas: 2 offline, 3 leader, 1 in sync (ISR)' })
+    .first()
+    .waitFor();
   await cluster.produce('ciudades', [{ value: 'Quito' }]);
   await expect.poll(cells(table(live, 'Records'), 3)).toEqual(['Quito']);
   expect(await barriers(overview)).toEqual([]);
@@ -34,8 +40,8 @@ test('the leader is killed under open pages: they draw the failover, and records
 
   for (const [name, text] of [
     ['Brokers', 'down'],
-    ['Quorum', 'None may fail now'],
-    ['Topics', 'no reserve'],
+    ['Quorum', 'cannot tolerate a voter failure'],
+    ['Topics', 'at min ISR'],
     ['Groups', 'No groups yet'],
     ['Charts', 'A dashed line marks'],
   ] as const) {
@@ -45,7 +51,7 @@ test('the leader is killed under open pages: they draw the failover, and records
   }
 
   await cluster.kcli('dev', 'restart', '2');
-  await see(strip, 'It may lead again');
+  await see(strip, 'All its replicas are in sync');
   await link(overview, 'Overview').click();
   await see(overview, 'The cluster is healthy');
   expect(await barriers(timeline)).toEqual([]);
@@ -59,9 +65,9 @@ test('when the broker that served the page dies, the page leads to the same page
   await see(table(page, 'Records'), 'Bogotá');
   await page.locator('.state').waitFor();
   await cluster.kcli('dev', 'kill', '3');
-  await see(page.getByRole('alert'), 'Broker 3 does not answer any more');
+  await see(page.getByRole('alert'), 'Broker 3 is not responding');
   await picture(page, 'broker-gone');
-  await link(page, 'Go on at broker 1').click();
+  await link(page, 'Open on broker 1').click();
   await page.waitForURL(`${cluster.url(1)}/topics/ciudades/records?text=bog`);
   await see(table(page, 'Records'), 'Bogotá');
 });

@@ -10,7 +10,7 @@ const REFUSED = /status of 40[134]/;
 const PASSWORD = 'contraseña de Alicia';
 
 async function logIn(page: Page, password = PASSWORD): Promise<void> {
-  await field(page, 'User').fill('alicia');
+  await field(page, 'Username').fill('alicia');
   await page.getByLabel('Password').fill(password);
   await button(page, 'Log in').click();
 }
@@ -26,7 +26,7 @@ beforeAll(async () => {
 test('a link leads on after the login, and logging out ends the session', async () => {
   const page = await open(`${cluster.url()}/topics/public/records`, { mayFail: REFUSED });
   await logIn(page, 'wrong');
-  await see(page, 'Name or password is wrong');
+  await see(page, 'Incorrect username or password');
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme });
     expect(await barriers(page)).toEqual([]);
@@ -42,16 +42,16 @@ test('a link leads on after the login, and logging out ends the session', async 
   await button(page, 'Log in').waitFor();
 });
 
-test('a user sees and does only what the rules allow', async () => {
+test('a user sees and does only what the ACLs allow', async () => {
   const page = await open(`${cluster.url(2)}/topics`, { mayFail: REFUSED });
   await logIn(page);
   await expect.poll(cells(table(page, 'All topics'), 0)).toEqual(['public']);
   const pages = {
-    Overview: 'What this user may see is healthy',
+    Overview: 'The resources visible to this user are healthy',
     Brokers: 'Broker 3',
-    Quorum: 'This user may not',
-    Charts: 'This user may not',
-    Timeline: 'Topic public is created',
+    Quorum: 'This user is not authorized',
+    Charts: 'This user is not authorized',
+    Timeline: 'Topic public was created',
     Groups: 'No groups yet',
   };
   for (const [name, text] of Object.entries(pages)) {
@@ -62,13 +62,13 @@ test('a user sees and does only what the rules allow', async () => {
     await picture(page, `restricted-${name.toLowerCase()}`);
   }
   await page.goto(`${cluster.url(2)}/topics/salaries/records`);
-  await see(page, 'This user may not');
+  await see(page, 'This user is not authorized');
 
   await page.goto(`${cluster.url(2)}/topics/public/records`);
   const dialog = await dialogOf(page, 'Produce');
   await field(dialog, 'Value').fill('not allowed');
   await button(dialog, 'Send').click();
-  await see(dialog, 'This user may not');
+  await see(dialog, 'This user is not authorized');
   expect(await cluster.records('public')).toHaveLength(1);
 });
 

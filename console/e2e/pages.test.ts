@@ -35,7 +35,11 @@ const VIEWS: Record<string, View> = {
   produce: { path: '/topics/ciudades/records', shows: 'dialog textarea', press: ['Produce', 'Producir'] },
   groups: { path: '/groups', shows: 'text=informes' },
   group: { path: '/groups?name=informes', shows: 'canvas' },
-  reset: { path: '/groups?name=facturas', shows: '.changes', press: ['Reset offsets', 'Mover offsets'] },
+  reset: {
+    path: '/groups?name=facturas',
+    shows: '.changes',
+    press: ['Reset offsets', 'Restablecer offsets'],
+  },
   schemas: { path: '/schemas', shows: 'text=ciudades-value' },
   subject: { path: '/schemas?name=ciudades-value', shows: 'ins:has-text("<b>país</b>")' },
   missing: { path: '/nowhere', shows: '.empty' },
@@ -141,7 +145,7 @@ async function show(page: Page, { path, shows, press }: View, locale: string): P
 test('language and colours are chosen in the menu of a narrow screen, and stay', async () => {
   const page = await open(cluster.url(), { viewport: { width: 360, height: 800 } });
   await button(page, 'Menu').click();
-  await choose(page, 'Colours', 'Dark');
+  await choose(page, 'Theme', 'Dark');
   await choose(page, 'Language', 'Español');
   await link(page, 'Grupos').click();
   await page.reload();

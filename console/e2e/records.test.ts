@@ -62,7 +62,7 @@ test('the newest records come first, and more follow on demand', async () => {
   await expect.poll(keys(page)).toEqual(all.slice(0, 100));
   await button(page, 'Show more').click();
   await expect.poll(keys(page)).toEqual(all);
-  await see(page, '150 records · that is all');
+  await see(page, '150 records · end of results');
 });
 
 test('a long list draws only the rows in sight', async () => {
@@ -98,10 +98,10 @@ test('records are found by text, key, header, offset and time, and each search i
   await expect.poll(keys(page)).toEqual(['order-147', 'order-149']);
 
   const minute = (at: number) => new Date(BEGAN + at * MINUTE).toISOString().slice(0, 16).replace('T', ' ');
-  await choose(page, 'Begin at', 'A time');
+  await choose(page, 'Start from', 'Timestamp');
   await field(page, 'Time').fill('soon');
   await page.keyboard.press('Enter');
-  await see(page.getByRole('alert'), 'Write it like this');
+  await see(page.getByRole('alert'), 'Invalid value. Example');
   await field(page, 'Time').fill(minute(20));
   await field(page, 'Until').fill(minute(22));
   await field(page, 'Partitions').fill('');
@@ -147,16 +147,16 @@ test('what is produced, here or elsewhere, appears live', async () => {
   let dialog = await dialogOf(page, 'Produce');
   await field(dialog, 'Key').fill('año');
   await field(dialog, 'Value').fill('{"a": 1,}');
-  await see(dialog, 'line 1, column 9 needs a name');
+  await see(dialog, 'line 1, column 9: expected a name');
   await field(dialog, 'Value').fill('{"a": 1}');
   await field(dialog, 'Headers').fill('trace=a=b');
   await choose(dialog, 'Partition', '1');
-  await field(dialog, 'How many times').fill('2');
+  await field(dialog, 'Number of records').fill('2');
   await confirm(dialog, 'Send');
-  await see(page, '2 written, the last to partition 1, offset 1');
+  await see(page, 'Produced 2 records, the last to partition 1, offset 1');
   await expect.poll(keys(page)).toEqual(['año', 'año', 'from kcli']);
 
-  for (const format of ['Hex', 'null (deletes the key)']) {
+  for (const format of ['Hex', 'null (tombstone)']) {
     dialog = await dialogOf(page, 'Produce');
     await field(dialog, 'Value').fill('ff 00');
     await choose(dialog, 'Format', format);

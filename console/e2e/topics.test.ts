@@ -51,14 +51,14 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await see(dialog.getByRole('alert'), /exists/);
   await field(dialog, 'Name').fill('pedidos.2026');
   await field(dialog, 'Partitions').fill('2');
-  await field(dialog, 'Copies').fill('2');
-  await field(dialog, 'Settings').fill('retention.ms = 3600000');
+  await field(dialog, 'Replication factor').fill('2');
+  await field(dialog, 'Configuration').fill('retention.ms = 3600000');
   await confirm(dialog, 'Create topic');
   await see(page.locator('.facts'), '1 h');
   const retention = () => cluster.kcli('config', 'get', 'topic/pedidos.2026', 'retention.ms');
   await expect.poll(retention).toContain('3600000');
 
-  await link(page, 'Settings').click();
+  await link(page, 'Configuration').click();
   dialog = await dialogOf(page, 'Edit retention.ms');
   await field(dialog, 'Value').fill('soon');
   await button(dialog, 'Save').click();
@@ -67,9 +67,9 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await expect.poll(cells(dialog, 1, 2)).toEqual(['3600000 | 7200000']);
   await confirm(dialog, 'Save');
   await expect.poll(retention).toContain('7200000');
-  await see(table(page, 'Settings'), '7200000');
+  await see(table(page, 'Configuration'), '7200000');
   dialog = await dialogOf(page, 'Edit retention.ms');
-  await dialog.getByLabel('Back to the default').check();
+  await dialog.getByLabel('Reset to default').check();
   await confirm(dialog, 'Save');
   await expect.poll(retention).toContain('604800000');
 
@@ -80,7 +80,7 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await expect.poll(ranges).toEqual(['0 | 5', '0 | 5', '0 | 0']);
 
   dialog = await dialogOf(page, 'Delete records');
-  await choose(dialog, 'Which', 'Before an offset');
+  await choose(dialog, 'Records to delete', 'Before an offset');
   await field(dialog, 'Offset').fill('3');
   await choose(dialog, 'Partition', '1');
   await expect.poll(cells(dialog, 1, 2)).toEqual(['0 | 3']);
@@ -98,21 +98,21 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await expect.poll(() => cluster.kcli('topic', 'list')).not.toContain('pedidos');
 
   await page.goto(`${cluster.url(3)}/topics/pedidos.2026/history`);
-  await see(page, /pedidos.2026 is created/);
+  await see(page, /pedidos.2026 was created/);
   await see(page, /3600000 → 7200000/);
-  await see(page, /pedidos.2026 is deleted/);
+  await see(page, /pedidos.2026 was deleted/);
 });
 
 test('a topic leads to its group, and the group to the records that it has not read', async () => {
   const page = await open(`${cluster.url()}/topics/colores`);
-  await expect.poll(cells(table(page, 'Who reads it'), 0, 1, 2)).toEqual(['pintores | empty | 6']);
+  await expect.poll(cells(table(page, 'Consumer groups'), 0, 1, 2)).toEqual(['pintores | empty | 6']);
   await link(page, 'pintores').click();
   await expect
     .poll(cells(table(page, 'Partitions'), 0, 2, 3, 4))
     .toEqual(['colores/0 | 5 | 8 | 3', 'colores/1 | 5 | 8 | 3']);
   await expect
     .poll(() =>
-      page.getByRole('figure').filter({ hasText: 'Unread records' }).locator('li').allTextContents(),
+      page.getByRole('figure').filter({ hasText: 'Lag in records' }).locator('li').allTextContents(),
     )
     .toEqual(['6']);
   await link(page, 'colores/1').click();
@@ -124,8 +124,8 @@ test('a reset shows before and after, and changes nothing until it is confirmed'
   await link(page, 'pintores').click();
   const dialog = await dialogOf(page, 'Reset offsets');
   await expect.poll(cells(dialog, 1, 2)).toEqual(['5 · lag 3 | 0 · lag 8', '5 · lag 3 | 0 · lag 8']);
-  await choose(dialog, 'Go on at', 'Back or forward');
-  await field(dialog, 'By records').fill('-2');
+  await choose(dialog, 'Reset to', 'Shift by');
+  await field(dialog, 'Number of records').fill('-2');
   await choose(dialog, 'Partitions', 'colores/0');
   await expect.poll(cells(dialog, 0, 1, 2)).toEqual(['colores/0 | 5 · lag 3 | 3 · lag 5']);
   expect(await offsetsOf('pintores')).toEqual([5, 5]);
@@ -156,13 +156,13 @@ test('the keyboard alone reaches a topic, opens a dialog and comes back from it'
     expect(await focused()).toBe(text);
   };
   await see(page, 'ciudades');
-  await tabTo('Skip to the page');
+  await tabTo('Skip to content');
   await page.keyboard.press('Enter');
   await tabTo('ciudades');
   await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');
   await expect.poll(() => page.title()).toMatch(/^colores · Topics · .+ · Raudal$/);
-  await see(page, 'Who reads it');
+  await see(page.getByRole('heading'), 'Consumer groups');
   await tabTo('Add partitions');
   await page.keyboard.press('Enter');
   await page.getByRole('dialog').waitFor();

@@ -1,11 +1,11 @@
 export default {
-  state: { up: 'up', down: 'down', silent: 'no answer', draining: 'handing over' },
-  disk: (used: string, free: string) => `${used} of records, ${free} free`,
+  state: { up: 'up', down: 'down', silent: 'unreachable', draining: 'shutting down' },
+  disk: (used: string, free: string) => `${used} of logs, ${free} free`,
   id: 'Broker',
   status: 'State',
-  leads: 'Leads',
+  leads: 'Leaders',
   replicas: 'Replicas',
-  size: 'Records',
+  size: 'Size',
   disks: 'Disks',
   address: 'Address',
   version: 'Version',
@@ -13,8 +13,8 @@ export default {
   controller: 'controller',
   downTitle: 'This broker is down',
   downHint:
-    'Others lead its partitions. When it is started again, it copies what it missed. It cannot tell its settings now.',
-  directory: 'Folder',
+    'Other brokers lead its partitions. After a restart, its replicas catch up. Its configuration is unavailable until then.',
+  directory: 'Log directory',
   free: 'Free',
   all: 'All brokers',
 };

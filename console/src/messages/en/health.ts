@@ -1,4 +1,5 @@
-const partitions = (count: string) => (count === '1' ? '1 partition' : `${count} partitions`);
+const partitions = (count: string, state: string) =>
+  `${count} ${state} ${count === '1' ? 'partition' : 'partitions'}`;
 
 /** Why a cluster is unhealthy, in words: what is the case, what it means, what to do. By the codes of `kcli cluster health`. */
 const reasons: Record<
@@ -6,30 +7,36 @@ const reasons: Record<
   { title: (count: string, nodes: string) => string; meaning: string; remedy: string }
 > = {
   brokerFenced: {
-    title: (_, nodes) => `Down: broker ${nodes}`,
-    meaning: 'The controller has not heard from it and has given its partitions other leaders.',
-    remedy: 'Start it again. It copies by itself what it missed.',
+    title: (_, nodes) =>
+      nodes.includes(',') ? `Brokers ${nodes} are down (fenced)` : `Broker ${nodes} is down (fenced)`,
+    meaning:
+      'The controller receives no heartbeats from a fenced broker and moves its leadership to other replicas.',
+    remedy: 'Restart the broker. Its replicas catch up automatically.',
   },
   brokerUnreachable: {
-    title: (_, nodes) => `Does not answer: broker ${nodes || '?'}`,
-    meaning: 'The cluster counts on it, but it cannot be asked from here.',
-    remedy: 'Look at its log and at the network between the brokers.',
+    title: (_, nodes) =>
+      nodes.includes(',') ? `Brokers ${nodes} are unreachable` : `Broker ${nodes || '?'} is unreachable`,
+    meaning: 'The broker is not fenced, but it does not respond to the broker that serves this page.',
+    remedy: 'Check its log and the network between the brokers.',
   },
   voterLagging: {
-    title: (_, nodes) => `Missing in the quorum: controller ${nodes}`,
-    meaning: 'The other controllers decide without it. One less may fail.',
-    remedy: 'Start it again. It catches up by itself.',
+    title: (_, nodes) =>
+      nodes.includes(',')
+        ? `Controllers ${nodes} are lagging or down`
+        : `Controller ${nodes} is lagging or down`,
+    meaning: 'The quorum works with the remaining voters, but tolerates fewer failures.',
+    remedy: 'Restart the controller. It catches up automatically.',
   },
   quorumLeaderless: {
-    title: () => 'No controller leads',
+    title: () => 'There is no active controller',
     meaning:
-      'More than half of the controllers have to be alive. Until then no leader is elected and nothing can be created.',
-    remedy: 'Start controllers until more than half are up.',
+      'The quorum needs a majority of its voters. Without it, no partition leader can be elected and no metadata can change.',
+    remedy: 'Start controllers until a majority is running.',
   },
   quorumUnreachable: {
-    title: () => 'The controllers do not answer',
-    meaning: 'Brokers go on with the leaders they have, but none can be replaced.',
-    remedy: 'Start controllers until more than half are up.',
+    title: () => 'The controller quorum is unreachable',
+    meaning: 'Partitions keep their current leaders, but a leader that fails cannot be replaced.',
+    remedy: 'Start controllers until a majority is running.',
   },
   votersNoMajority: {
     title: () => 'The quorum lacks a majority of the configured voters',
@@ -46,30 +53,32 @@ const reasons: Record<
       'Update the configuration of every node, or change the quorum with “kcli quorum add-voter” and “remove-voter”. A node that has run alone joins another cluster only with new, empty log.dirs.',
   },
   partitionOffline: {
-    title: count => `Without a leader: ${partitions(count)}`,
-    meaning: 'No replica that has everything is alive. Nothing can be read or written there.',
-    remedy: 'Start one of their brokers again. The partitions list shows which.',
+    title: count => partitions(count, 'offline'),
+    meaning:
+      'No replica with all acknowledged records is available to lead, so clients can neither produce nor consume.',
+    remedy: 'Restart a broker that hosts one of the replicas. The partition list shows these brokers.',
   },
   partitionUnderMinIsr: {
-    title: count => `Too few copies: ${partitions(count)}`,
+    title: count => (count === '1' ? '1 partition under min ISR' : `${count} partitions under min ISR`),
     meaning:
-      'Fewer are in sync than min.insync.replicas asks for. Producers with acks=all are refused, so that nothing is confirmed that could be lost.',
-    remedy: 'Start the missing brokers again.',
+      'The ISR is smaller than min.insync.replicas. Writes with acks=all are rejected, so that no record that could be lost is acknowledged.',
+    remedy: 'Restart the brokers that are down.',
   },
   partitionUnderReplicated: {
-    title: count => `One copy less: ${partitions(count)}`,
-    meaning: 'They can be read and written. The missing copy is made up for as soon as its broker is back.',
-    remedy: 'Nothing but bringing the broker back.',
+    title: count => partitions(count, 'under-replicated'),
+    meaning:
+      'At least one replica is not in the ISR. This alone does not stop producers or consumers, and the replica catches up when its broker is back.',
+    remedy: 'Restart the broker if it is down.',
   },
   diskFull: {
     title: () => 'A disk is full',
-    meaning: 'The broker takes no more records for the partitions on it.',
-    remedy: 'Make room: delete topics or shorten retention.ms, or give it a larger disk.',
+    meaning: 'The broker rejects new records for the partitions on this disk.',
+    remedy: 'Delete topics, reduce retention.ms or enlarge the disk.',
   },
   logDirOffline: {
-    title: () => 'A disk does not work',
-    meaning: 'Its partitions are led by other brokers.',
-    remedy: 'Replace the disk and start the broker again. It copies everything anew.',
+    title: () => 'A log directory is offline',
+    meaning: 'Its replicas are offline, and leadership moves to replicas on other brokers.',
+    remedy: 'Replace the disk and restart the broker. It then replicates the partitions from their leaders.',
   },
   recoveryBlocked: {
     title: () => 'Partitions cannot be recovered automatically',
@@ -81,17 +90,17 @@ const reasons: Record<
     title: () => 'A broker has discarded records',
     meaning: 'It has truncated or set aside records that the leader lacks.',
     remedy:
-      'Export what you need with kcli debug dump-log --events, then remove the folder discarded from its log directories.',
+      'Export the records that you need with “kcli debug dump-log --events”, then remove the directory “discarded” from the broker’s log directories.',
   },
   recordsMissing: {
-    title: () => 'Files of a log are gone',
-    meaning: 'A replica lacks records that it once had.',
-    remedy: 'Look below at which ones. Other replicas may still have them.',
+    title: () => 'Log files are missing',
+    meaning: 'A replica has lost records that it had stored.',
+    remedy: 'The details below list the missing records. Other replicas may still have them.',
   },
 };
 
 export default {
   reasons,
-  other: 'Something else',
-  details: 'In detail',
+  other: 'Other problem',
+  details: 'Details',
 };

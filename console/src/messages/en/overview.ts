@@ -1,38 +1,36 @@
 export default {
   healthy: 'The cluster is healthy',
   healthyMeaning: (brokers: string, partitions: string) =>
-    `${brokers} brokers keep ${partitions} partitions, and each of them has all its copies.`,
+    `Brokers: ${brokers}. Partitions: ${partitions}. All replicas are in sync.`,
   mayFail: (count: number) =>
     count === 1
-      ? 'One node may fail, and another takes over.'
-      : `${count} nodes may fail, and others take over.`,
-  partly: 'What this user may see is healthy',
-  partlyMeaning: 'The state of controllers and disks needs the permission DESCRIBE on the cluster.',
-  safe: 'Everything can be read and written',
-  safeMeaning:
-    'Every partition has a leader that has all confirmed records. Something is missing in reserve:',
-  tight: 'Some writes are refused',
-  tightMeaning:
-    'What is confirmed is safe. Where too few copies are in sync, the cluster confirms nothing new:',
+      ? 'The quorum tolerates the failure of one node.'
+      : `The quorum tolerates the failure of ${count} nodes.`,
+  partly: 'The resources visible to this user are healthy',
+  partlyMeaning: 'Checking the controllers and disks requires the DESCRIBE permission on the cluster.',
+  safe: 'The cluster is degraded, but all partitions are online',
+  safeMeaning: 'Every partition has a leader with all acknowledged records. These problems need attention:',
+  tight: 'Some writes are rejected',
+  tightMeaning: 'Acknowledged records are safe, but partitions under min ISR reject writes with acks=all:',
   broken: (partitions: string) =>
-    partitions === '1'
-      ? 'One partition cannot be read or written'
-      : `${partitions} partitions cannot be read or written`,
-  brokenMeaning: 'They need one of their brokers back. The others go on as always.',
+    partitions === '1' ? '1 partition is offline' : `${partitions} partitions are offline`,
+  brokenMeaning:
+    'An offline partition cannot be read or written until one of its brokers is back. The other partitions remain online.',
   split: 'The nodes may be running as separate clusters',
   splitMeaning: 'A client that lists several of these nodes may connect to a different cluster each time.',
   controller: 'controller',
-  leads: 'leads',
-  keeps: 'keeps',
+  leads: 'Leaders',
+  keeps: 'Replicas',
   partitions: 'Partitions',
-  single: 'only one copy',
-  singleHint: 'With a single copy, the partition stops when its broker does.',
-  more: (count: string) => `and ${count} more partitions: all topics`,
+  single: 'not replicated',
+  singleHint: 'With a replication factor of 1, a partition is offline whenever its broker is down.',
+  more: (count: string) => `Partitions not shown: ${count}. See all topics`,
   noTopics: 'No topics yet',
-  noTopicsHint: 'Create one with three copies, then stop a broker and look at this page:',
+  noTopicsHint:
+    'Create a topic with a replication factor of 3, then stop a broker to watch the failover here:',
   throughput: 'Throughput',
-  bytesIn: 'Written',
-  bytesOut: 'Read',
+  bytesIn: 'Bytes in',
+  bytesOut: 'Bytes out',
   allCharts: 'All charts',
   lately: 'Last failover',
 };

@@ -1,27 +1,31 @@
 export default {
-  leads: (node: number) => `Controller ${node} leads`,
-  leaderless: 'No controller leads',
+  leads: (node: number) => `Controller ${node} is the active controller`,
+  leaderless: 'There is no active controller',
   rule: (voters: number, majority: number) =>
     voters === 1
-      ? 'One controller votes, and a decision holds when it has written it to disk.'
-      : `${voters} controllers vote, and a decision holds when ${majority} have written it down.`,
+      ? 'The quorum has one voter. A metadata change is committed when that voter has written it to disk.'
+      : `The quorum has ${voters} voters. A metadata change is committed when ${majority} of them have written it to disk.`,
   spare: (count: number) =>
-    count === 0 ? 'None may fail now.' : count === 1 ? 'One may fail now.' : `${count} may fail now.`,
+    count === 0
+      ? 'The quorum cannot tolerate a voter failure.'
+      : count === 1
+        ? 'The quorum can tolerate one voter failure.'
+        : `The quorum can tolerate ${count} voter failures.`,
   even: (voters: number) =>
-    `An even number helps little: ${voters} may lose no more than ${voters - 1} would.`,
-  why: 'Why a majority? Two groups that do not see each other can never both have one. So there are never two leaders.',
-  alive: 'follows',
-  missing: 'not heard from',
-  leader: 'leads',
+    `Use an odd number of voters: ${voters} voters tolerate no more failures than ${voters - 1}.`,
+  why: 'Requiring a majority prevents split brain: if the network is partitioned, at most one side can elect a leader.',
+  alive: 'follower',
+  missing: 'unavailable',
+  leader: 'leader',
   majority: 'majority',
-  epoch: 'Epoch',
-  highWatermark: 'Decided up to',
-  lag: 'Largest lag',
-  replicas: 'Controllers and observers',
+  epoch: 'Leader epoch',
+  highWatermark: 'High watermark',
+  lag: 'Max follower lag',
+  replicas: 'Voters and observers',
   node: 'Node',
   role: 'Role',
   roles: { leader: 'leader', voter: 'voter', observer: 'observer' },
-  logEnd: 'Log end',
-  behind: 'Behind by',
-  heard: 'Last heard from',
+  logEnd: 'Log end offset',
+  behind: 'Lag',
+  heard: 'Last fetch',
 };

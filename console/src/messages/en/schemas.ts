@@ -4,11 +4,12 @@ export default {
   search: 'Search subjects',
   type: 'Type',
   version: 'Version',
-  against: 'Compared with version',
+  against: 'Compare with version',
   compatibility: 'Compatibility',
   noMatch: 'No subject matches',
   none: 'No schemas yet',
-  noneHint: 'A serializer registers its schema when it first writes. Or by hand:',
-  off: 'This broker has no schema registry',
-  offHint: 'One line in server.properties switches it on:',
+  noneHint:
+    'A serializer registers its schema when it first produces a record. You can also register one manually:',
+  off: 'The schema registry is not enabled on this broker',
+  offHint: 'To enable it, add this line to server.properties:',
 };

@@ -1,9 +1,9 @@
 export default {
-  hint: 'With the name and password that programs use to reach the cluster. You see what that user may see.',
-  user: 'User',
+  hint: 'Log in with the SASL username and password that Kafka clients use. The ACLs of that user determine what you can see.',
+  user: 'Username',
   password: 'Password',
   logIn: 'Log in',
-  wrong: 'Name or password is wrong',
-  closed: 'This console takes no logins',
+  wrong: 'Incorrect username or password',
+  closed: 'Login is not available on this console',
   closedHint: 'Ask an administrator, or use kcli with the cluster’s certificates.',
 };

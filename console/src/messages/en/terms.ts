@@ -1,36 +1,44 @@
 /** Kafka's words, explained on hover: `<Term of="isr">ISR</Term>`. */
 export default {
-  broker: 'A server that keeps partitions and answers producers and consumers.',
+  broker: 'A server that stores partitions and serves producers and consumers.',
   controller:
-    'The node that decides: which broker leads which partition, who is alive, which topics exist. Another one takes over when it dies.',
+    'The node that manages the cluster metadata: which topics exist, which brokers are alive and which broker leads each partition. If it fails, another controller takes over.',
   topic: 'A named stream of records, split into partitions.',
-  partition: 'A part of a topic: an ordered log of records. Each has one leader and copies on other brokers.',
-  leader: 'The replica that takes all writes of a partition. The others copy from it.',
+  partition:
+    'An ordered log that holds part of a topic’s records. Each partition has one leader and can have replicas on other brokers.',
+  leader:
+    'The leader is the replica that accepts all writes to a partition. The other replicas, its followers, copy from it.',
   replica: 'A copy of a partition on one broker.',
-  isr: 'In-sync replicas: copies that have everything the leader has confirmed. Only they may become leader, so nothing confirmed is lost.',
+  replicationFactor: 'The number of copies (replicas) of each partition, each on a different broker.',
+  partitionState:
+    'Under-replicated: a replica is out of sync. At min ISR: one more failure stops writes with acks=all. Under min ISR: such writes are rejected. Offline: there is no leader, so nothing can be read or written.',
+  isr: 'A replica is a copy of a partition. The in-sync replicas (ISR) have every acknowledged record, so any of them can become the leader without data loss.',
   minIsr:
-    'min.insync.replicas: with fewer copies in sync, writes with acks=all are refused, so that nothing is confirmed that could be lost.',
-  offset: 'The number of a record in its partition. It never changes.',
+    'The minimum number of in-sync replicas (ISR). With fewer, writes with acks=all are rejected, so that no record that could be lost is acknowledged.',
+  offset: 'An offset is the position of a record in its partition. It never changes.',
   logEnd: 'The offset that the next record will get.',
-  highWatermark: 'Up to here all in-sync replicas have the records. Consumers read no further.',
+  highWatermark: 'The offset up to which the log is replicated and committed. Readers see nothing beyond it.',
   epoch:
-    'Counts the leaders. Each election adds one, so an old leader that comes back is recognised and refused.',
+    'A number that increases with each leader election, so that requests from a former leader are recognised and rejected.',
   fenced:
-    'The controller has shut the broker out because it was not heard from. It leads nothing until it is back.',
-  draining: 'The broker hands over its partitions before it stops.',
-  quorum: 'The controllers that vote. A decision holds when more than half of them have written it down.',
-  voter: 'A controller whose vote counts.',
-  observer: 'Reads the decisions along, but does not vote.',
-  lag: 'How many records are still to be read.',
-  lagSeconds: 'How long the oldest unread record has been waiting.',
-  group: 'Consumers that share the partitions of a topic. The cluster remembers how far the group has read.',
-  committed: 'Up to here the group has read. It goes on from there, even after a restart.',
-  coordinator: 'The broker that looks after this group: who is in it and how far it has read.',
-  underReplicated: 'Some copies are missing or late. The data are there, but with less in reserve.',
+    'The controller has excluded the broker because its heartbeats stopped. The broker leads no partitions until it is back.',
+  draining: 'In a controlled shutdown, a broker moves its leadership to other brokers before it stops.',
+  quorum: 'The controllers that vote. A metadata change is committed when a majority has written it to disk.',
+  voter:
+    'A voter is a controller that counts towards the majority. An observer replicates the metadata log but does not vote.',
+  observer: 'A node that replicates the metadata log but does not vote.',
+  lag: 'The number of records that the group has yet to consume.',
+  lagSeconds: 'The age of the oldest record that the group has yet to consume.',
+  group: 'Consumers that share the partitions of a topic. The cluster stores how far the group has read.',
+  committed: 'The position that the group has saved. Its consumers resume from here, even after a restart.',
+  coordinator: 'The broker that manages the members and the committed offsets of this group.',
+  underReplicated:
+    'Some replicas are offline or out of sync. The data is available, but with less redundancy.',
   underMinIsr:
-    'Fewer copies in sync than min.insync.replicas asks for: acks=all is refused until one is back.',
-  offline: 'No replica that has everything is alive. Nothing can be read or written until one is back.',
-  retention: 'How long, or up to which size, records are kept.',
-  rack: 'Where the broker stands. Copies are spread over racks.',
-  p99: '99 of 100 requests were at least this fast.',
+    'Fewer replicas are in sync than min.insync.replicas requires, so writes with acks=all are rejected.',
+  offline: 'The partition has no leader, so it cannot be read or written.',
+  retention:
+    'How long, or up to what size, records are kept. A compacted topic keeps the latest record of each key.',
+  rack: 'The location of the broker, such as a rack or a zone. Replicas are spread across racks.',
+  p99: 'The 99th percentile: 99 of 100 requests took at most this long.',
 };

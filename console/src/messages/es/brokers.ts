@@ -1,13 +1,13 @@
 import type en from '../en/brokers.ts';
 
 const es: typeof en = {
-  state: { up: 'activo', down: 'caído', silent: 'sin respuesta', draining: 'entregando' },
-  disk: (used, free) => `${used} de registros, ${free} libres`,
+  state: { up: 'activo', down: 'caído', silent: 'inaccesible', draining: 'apagándose' },
+  disk: (used, free) => `${used} de logs, ${free} libres`,
   id: 'Broker',
   status: 'Estado',
-  leads: 'Lidera',
+  leads: 'Líderes',
   replicas: 'Réplicas',
-  size: 'Registros',
+  size: 'Tamaño',
   disks: 'Discos',
   address: 'Dirección',
   version: 'Versión',
@@ -15,8 +15,8 @@ const es: typeof en = {
   controller: 'controlador',
   downTitle: 'Este broker está caído',
   downHint:
-    'Otros lideran sus particiones. Cuando vuelva a arrancar, copiará lo que se perdió. Ahora no puede decir su configuración.',
-  directory: 'Carpeta',
+    'Otros brokers lideran sus particiones. Cuando vuelva a arrancar, sus réplicas se pondrán al día. Hasta entonces no se puede consultar su configuración.',
+  directory: 'Directorio de logs',
   free: 'Libre',
   all: 'Todos los brokers',
 };

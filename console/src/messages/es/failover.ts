@@ -3,33 +3,34 @@ import type en from '../en/failover.ts';
 const es: typeof en = {
   title: broker => `Failover: broker ${broker}`,
   steps: {
-    lost: 'Se pierde el contacto',
-    stopping: 'Se detiene',
+    lost: 'Contacto perdido',
+    stopping: 'Apagado controlado',
     fenced: 'Apartado (fenced)',
     controller: 'Nuevo controlador',
     elected: 'Nuevos líderes',
-    back: 'El broker vuelve',
-    complete: 'Copias completas',
+    back: 'Readmitido (unfenced)',
+    complete: 'ISR restablecido',
   },
   told: {
-    stopping: 'Entrega sus particiones',
-    lost: broker => `El broker ${broker} ya no responde`,
-    fenced: 'El controlador deja de contar con él',
-    controller: node => `El controlador ${node} toma el relevo`,
+    stopping: 'El liderazgo pasa a otros brokers',
+    lost: broker => `El broker ${broker} dejó de responder`,
+    fenced: 'El broker ya no puede liderar particiones',
+    controller: node => `El controlador ${node} pasó a ser el activo`,
     elected: count =>
-      count === '1' ? 'Una partición sigue en otro broker' : `${count} particiones siguen en otros brokers`,
-    back: 'Copia lo que se perdió',
-    complete: 'Ya puede volver a ser líder',
+      count === '1' ? '1 partición tiene un nuevo líder' : `${count} particiones tienen un nuevo líder`,
+    back: 'El broker vuelve y se pone al día',
+    complete: 'Todas sus réplicas están sincronizadas',
   },
   pending: {
     back: 'Esperando al broker',
-    complete: 'Esperando sus copias',
+    complete: 'Esperando a que sus réplicas se sincronicen',
   },
-  outage: time => `Nuevos líderes tras ${time}.`,
-  clean: 'Estaban sincronizados, así que no se perdió nada confirmado con acks=all.',
-  unclean: 'Una elección «unclean» eligió una réplica atrasada: pueden haberse perdido registros.',
-  leaderless: count => `Particiones que no encontraron otro líder: ${count}.`,
-  noElection: 'El broker no lideraba nada: ninguna partición tuvo que esperar.',
+  outage: time => `Se eligieron nuevos líderes tras ${time}.`,
+  clean: 'Estaban sincronizados, así que no se perdió ningún registro confirmado con acks=all.',
+  unclean:
+    'Una elección de líder «unclean» eligió una réplica no sincronizada: pueden haberse perdido registros.',
+  leaderless: count => `Particiones que quedaron sin líder: ${count}.`,
+  noElection: 'El broker no lideraba ninguna partición, así que no hizo falta elegir líderes.',
 };
 
 export default es;

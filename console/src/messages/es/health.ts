@@ -1,34 +1,40 @@
 import type en from '../en/health.ts';
 
-const partitions = (count: string) => (count === '1' ? '1 partición' : `${count} particiones`);
-
 const es: typeof en = {
   reasons: {
     brokerFenced: {
-      title: (_, nodes) => `Caído: broker ${nodes}`,
-      meaning: 'El controlador no sabe nada de él y ha dado otros líderes a sus particiones.',
-      remedy: 'Vuelve a arrancarlo. Copia por sí solo lo que se perdió.',
+      title: (_, nodes) =>
+        nodes.includes(',')
+          ? `Los brokers ${nodes} están caídos (fenced)`
+          : `El broker ${nodes} está caído (fenced)`,
+      meaning: 'El controlador no recibe heartbeats de un broker caído y pasa su liderazgo a otras réplicas.',
+      remedy: 'Vuelve a arrancar el broker. Sus réplicas se ponen al día automáticamente.',
     },
     brokerUnreachable: {
-      title: (_, nodes) => `No responde: broker ${nodes || '?'}`,
-      meaning: 'El clúster cuenta con él, pero desde aquí no se le puede preguntar.',
-      remedy: 'Mira su log y la red entre los brokers.',
+      title: (_, nodes) =>
+        nodes.includes(',') ? `Los brokers ${nodes} no responden` : `El broker ${nodes || '?'} no responde`,
+      meaning:
+        'El broker sigue activo para el controlador, pero no responde al broker que sirve esta página.',
+      remedy: 'Revisa su log y la red entre los brokers.',
     },
     voterLagging: {
-      title: (_, nodes) => `Falta en el quórum: controlador ${nodes}`,
-      meaning: 'Los demás controladores deciden sin él. Puede fallar uno menos.',
-      remedy: 'Vuelve a arrancarlo. Se pone al día por sí solo.',
+      title: (_, nodes) =>
+        nodes.includes(',')
+          ? `Los controladores ${nodes} están retrasados o caídos`
+          : `El controlador ${nodes} está retrasado o caído`,
+      meaning: 'El quórum funciona con los demás votantes, pero tolera menos fallos.',
+      remedy: 'Vuelve a arrancar el controlador. Se pone al día automáticamente.',
     },
     quorumLeaderless: {
-      title: () => 'Ningún controlador lidera',
+      title: () => 'No hay controlador activo',
       meaning:
-        'Tiene que estar viva más de la mitad de los controladores. Hasta entonces no se elige ningún líder ni se puede crear nada.',
-      remedy: 'Arranca controladores hasta que haya más de la mitad.',
+        'El quórum necesita la mayoría de sus votantes. Sin ella no se pueden elegir líderes de partición ni cambiar los metadatos.',
+      remedy: 'Arranca controladores hasta que haya mayoría.',
     },
     quorumUnreachable: {
-      title: () => 'Los controladores no responden',
-      meaning: 'Los brokers siguen con los líderes que tienen, pero ninguno puede ser sustituido.',
-      remedy: 'Arranca controladores hasta que haya más de la mitad.',
+      title: () => 'El quórum de controladores no responde',
+      meaning: 'Las particiones conservan sus líderes, pero no se puede sustituir a un líder que falle.',
+      remedy: 'Arranca controladores hasta que haya mayoría.',
     },
     votersNoMajority: {
       title: () => 'El quórum no incluye a la mayoría de los votantes configurados',
@@ -45,31 +51,38 @@ const es: typeof en = {
         'Actualiza la configuración de todos los nodos, o cambia el quórum con «kcli quorum add-voter» y «remove-voter». Un nodo que ha funcionado solo únicamente puede unirse a otro clúster con log.dirs nuevos y vacíos.',
     },
     partitionOffline: {
-      title: count => `Sin líder: ${partitions(count)}`,
-      meaning: 'No queda viva ninguna réplica que lo tenga todo. Ahí no se puede leer ni escribir.',
-      remedy: 'Vuelve a arrancar uno de sus brokers. La lista de particiones dice cuál.',
+      title: count =>
+        count === '1' ? '1 partición sin líder (offline)' : `${count} particiones sin líder (offline)`,
+      meaning:
+        'No hay ninguna réplica disponible con todos los registros confirmados, así que no se puede producir ni consumir.',
+      remedy:
+        'Vuelve a arrancar un broker que tenga una de las réplicas. La lista de particiones indica cuáles son.',
     },
     partitionUnderMinIsr: {
-      title: count => `Muy pocas copias: ${partitions(count)}`,
+      title: count =>
+        count === '1'
+          ? '1 partición por debajo del ISR mínimo'
+          : `${count} particiones por debajo del ISR mínimo`,
       meaning:
-        'Hay menos copias sincronizadas de las que pide min.insync.replicas. Se rechaza a los productores con acks=all, para no confirmar nada que pueda perderse.',
-      remedy: 'Vuelve a arrancar los brokers que faltan.',
+        'Hay menos réplicas sincronizadas (ISR) que min.insync.replicas. Se rechazan las escrituras con acks=all, para no confirmar registros que puedan perderse.',
+      remedy: 'Vuelve a arrancar los brokers caídos.',
     },
     partitionUnderReplicated: {
-      title: count => `Una copia menos: ${partitions(count)}`,
+      title: count => (count === '1' ? '1 partición subreplicada' : `${count} particiones subreplicadas`),
       meaning:
-        'Se puede leer y escribir en ellas. La copia que falta se completa en cuanto vuelva su broker.',
-      remedy: 'Solo hace falta que vuelva el broker.',
+        'Al menos una réplica no está entre las réplicas sincronizadas (ISR). Esto por sí solo no impide producir ni consumir, y la réplica se pone al día cuando vuelve su broker.',
+      remedy: 'Vuelve a arrancar el broker si está caído.',
     },
     diskFull: {
       title: () => 'Un disco está lleno',
-      meaning: 'El broker no acepta más registros para las particiones que guarda en él.',
-      remedy: 'Haz sitio: borra topics, reduce retention.ms o pon un disco más grande.',
+      meaning: 'El broker rechaza los registros nuevos de las particiones de ese disco.',
+      remedy: 'Borra topics, reduce retention.ms o amplía el disco.',
     },
     logDirOffline: {
-      title: () => 'Un disco no funciona',
-      meaning: 'Otros brokers lideran sus particiones.',
-      remedy: 'Cambia el disco y vuelve a arrancar el broker. Lo copia todo de nuevo.',
+      title: () => 'Un directorio de logs está fuera de servicio',
+      meaning: 'Sus réplicas no están disponibles, y el liderazgo pasa a réplicas de otros brokers.',
+      remedy:
+        'Cambia el disco y reinicia el broker, que volverá a replicar las particiones desde sus líderes.',
     },
     recoveryBlocked: {
       title: () => 'Hay particiones que no se pueden recuperar automáticamente',
@@ -82,16 +95,16 @@ const es: typeof en = {
       title: () => 'Un broker ha descartado registros',
       meaning: 'Ha truncado o apartado registros que el líder no tiene.',
       remedy:
-        'Exporta lo que necesites con kcli debug dump-log --events y borra la carpeta discarded de sus directorios de log.',
+        'Exporta los registros que necesites con «kcli debug dump-log --events» y borra el directorio «discarded» de los directorios de logs del broker.',
     },
     recordsMissing: {
-      title: () => 'Faltan archivos de un log',
-      meaning: 'A una réplica le faltan registros que ya tuvo.',
-      remedy: 'Mira abajo cuáles son. Puede que otras réplicas aún los tengan.',
+      title: () => 'Faltan archivos de log',
+      meaning: 'Una réplica ha perdido registros que tenía guardados.',
+      remedy: 'Los detalles indican qué registros faltan. Puede que otras réplicas aún los tengan.',
     },
   },
-  other: 'Otra cosa',
-  details: 'En detalle',
+  other: 'Otro problema',
+  details: 'Detalles',
 };
 
 export default es;

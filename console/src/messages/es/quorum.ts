@@ -1,34 +1,34 @@
 import type en from '../en/quorum.ts';
 
 const es: typeof en = {
-  leads: node => `Lidera el controlador ${node}`,
-  leaderless: 'Ningún controlador lidera',
+  leads: node => `El controlador ${node} es el controlador activo`,
+  leaderless: 'No hay controlador activo',
   rule: (voters, majority) =>
     voters === 1
-      ? 'Vota un solo controlador, y una decisión vale cuando la ha escrito en disco.'
-      : `Votan ${voters} controladores, y una decisión vale cuando ${majority} la han escrito en disco.`,
+      ? 'El quórum tiene un votante. Un cambio de metadatos se confirma cuando este lo ha escrito en disco.'
+      : `El quórum tiene ${voters} votantes. Un cambio de metadatos se confirma cuando ${majority} lo han escrito en disco.`,
   spare: count =>
     count === 0
-      ? 'Ahora no puede fallar ninguno.'
+      ? 'Ahora no tolera el fallo de ningún votante.'
       : count === 1
-        ? 'Ahora puede fallar uno.'
-        : `Ahora pueden fallar ${count}.`,
-  even: voters => `Un número par ayuda poco: con ${voters} no pueden fallar más que con ${voters - 1}.`,
-  why: '¿Por qué la mayoría? Dos grupos que no se ven entre sí nunca pueden tenerla a la vez. Así nunca hay dos líderes.',
-  alive: 'sigue',
-  missing: 'sin noticias',
-  leader: 'lidera',
+        ? 'Ahora tolera el fallo de un votante.'
+        : `Ahora tolera el fallo de ${count} votantes.`,
+  even: voters => `Usa un número impar de votantes: ${voters} no toleran más fallos que ${voters - 1}.`,
+  why: 'Exigir mayoría evita el «split brain»: si la red se divide, como mucho una de las partes puede elegir un líder.',
+  alive: 'seguidor',
+  missing: 'no disponible',
+  leader: 'líder',
   majority: 'mayoría',
-  epoch: 'Época',
-  highWatermark: 'Decidido hasta',
-  lag: 'Mayor retraso',
-  replicas: 'Controladores y observadores',
+  epoch: 'Época del líder',
+  highWatermark: 'High watermark',
+  lag: 'Lag máximo',
+  replicas: 'Votantes y observadores',
   node: 'Nodo',
-  role: 'Papel',
+  role: 'Rol',
   roles: { leader: 'líder', voter: 'votante', observer: 'observador' },
-  logEnd: 'Fin del log',
-  behind: 'Retraso',
-  heard: 'Últimas noticias',
+  logEnd: 'Offset final',
+  behind: 'Lag',
+  heard: 'Último fetch',
 };
 
 export default es;

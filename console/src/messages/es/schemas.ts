@@ -6,13 +6,14 @@ const es: typeof en = {
   search: 'Buscar subjects',
   type: 'Tipo',
   version: 'Versión',
-  against: 'Comparada con la versión',
+  against: 'Comparar con la versión',
   compatibility: 'Compatibilidad',
   noMatch: 'Ningún subject coincide',
   none: 'Todavía no hay esquemas',
-  noneHint: 'Un serializador registra su esquema la primera vez que escribe. O a mano:',
-  off: 'Este broker no tiene registro de esquemas',
-  offHint: 'Se activa con una línea en server.properties:',
+  noneHint:
+    'Un serializador registra su esquema al producir por primera vez. También puedes registrar uno a mano:',
+  off: 'El schema registry no está activado en este broker',
+  offHint: 'Para activarlo, añade esta línea a server.properties:',
 };
 
 export default es;

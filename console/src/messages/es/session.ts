@@ -1,11 +1,11 @@
 import type en from '../en/session.ts';
 
 const es: typeof en = {
-  hint: 'Con el nombre y la contraseña que usan los programas para llegar al clúster. Verás lo que ese usuario puede ver.',
+  hint: 'Usa el mismo usuario y contraseña SASL que los clientes de Kafka. Las ACL de ese usuario determinan lo que puedes ver.',
   user: 'Usuario',
   password: 'Contraseña',
-  logIn: 'Entrar',
-  wrong: 'El nombre o la contraseña no son correctos',
+  logIn: 'Iniciar sesión',
+  wrong: 'Usuario o contraseña incorrectos',
   closed: 'Esta consola no admite inicios de sesión',
   closedHint: 'Pregunta a un administrador o usa kcli con los certificados del clúster.',
 };

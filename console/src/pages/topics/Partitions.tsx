@@ -39,7 +39,7 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
           [t.records, <Count of={topic.records} />],
           [t.size, <Bytes of={topic.sizeBytes} />],
           [t.partitions, <Count of={topic.partitions.length} />, 'partition'],
-          [t.copies, topic.replicationFactor, 'replica'],
+          [t.copies, topic.replicationFactor, 'replicationFactor'],
           [t.minIsr, topic.minInSyncReplicas, 'minIsr'],
           [t.retention, retention, 'retention'],
         ]}
@@ -92,6 +92,7 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
             {
               id: 'state',
               header: t.state,
+              term: 'partitionState',
               isExtra: true,
               sortBy: it => it.state,
               cell: it => <PartitionState of={it.state} />,

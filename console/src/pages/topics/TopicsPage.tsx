@@ -34,9 +34,15 @@ export function TopicsPage() {
         </Link>
       ),
     },
-    { id: 'state', header: t.state, sortBy: it => it.state, cell: it => <PartitionState of={it.state} /> },
+    {
+      id: 'state',
+      header: t.state,
+      term: 'partitionState',
+      sortBy: it => it.state,
+      cell: it => <PartitionState of={it.state} />,
+    },
     { ...counted('partitions', t.partitions), term: 'partition', isExtra: true },
-    { ...counted('replicationFactor', t.copies), term: 'replica', isExtra: true },
+    { ...counted('replicationFactor', t.copies), term: 'replicationFactor', isExtra: true },
     counted('records', t.records),
     { ...counted('sizeBytes', t.size, Bytes), isExtra: true },
   ];
