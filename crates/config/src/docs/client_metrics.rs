@@ -2,7 +2,7 @@
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static KEYS: &[(&str, &str)] = &[
-    ("interval.ms", "How often the clients push their metrics. Of several subscriptions the shortest interval counts."),
-    ("match", "Which clients are meant, as selector=pattern,selector=pattern: each regular expression must match a whole value. Selectors: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port. Empty: all clients."),
-    ("metrics", "The beginnings of the names of the metrics that the clients push. * asks for all, an empty list for none."),
+    ("interval.ms", "The interval at which clients push their metrics. If several subscriptions match a client, the shortest interval applies."),
+    ("match", "The clients to which the subscription applies, as selector=pattern,selector=pattern. Each pattern is a regular expression that must match the whole value. The selectors are client_id, client_instance_id, client_software_name, client_software_version, client_source_address and client_source_port. An empty list matches all clients."),
+    ("metrics", "The name prefixes of the metrics that clients push. * selects all metrics, and an empty list selects none."),
 ];

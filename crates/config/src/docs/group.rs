@@ -2,7 +2,7 @@
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static KEYS: &[(&str, &str)] = &[
-    ("consumer.assignment.interval.ms", "The least time between two assignments of the group, so that members that come together cause one."),
-    ("consumer.heartbeat.interval.ms", "How often the group's members report."),
-    ("consumer.session.timeout.ms", "A member that is silent for longer loses its partitions."),
+    ("consumer.assignment.interval.ms", "The minimum time between two assignments of the group, so that members that join at about the same time cause only one."),
+    ("consumer.heartbeat.interval.ms", "The interval at which the group's members send heartbeats."),
+    ("consumer.session.timeout.ms", "The time without a heartbeat after which a member loses its partitions."),
 ];

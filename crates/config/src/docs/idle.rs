@@ -4,60 +4,63 @@
 //! A name that ends with a dot stands for every key that begins with it.
 
 const THREADS: &str =
-    "No effect: one pool of threads does all this work, and raudal.request.threads sets its size.";
-const PURGATORY: &str = "No effect: requests that wait are taken off when they are done.";
-const PUSHED: &str = "No effect: leaders push records to their followers, which do not fetch.";
-const METRICS: &str = "No effect: metrics are read from /metrics, and there are no reporters.";
-const CONTROLLERS: &str = "No effect: controllers speak among themselves in a way of their own.";
+    "No effect: a single thread pool does this work, and raudal.request.threads sets its size.";
+const PURGATORY: &str = "No effect: delayed requests are removed as soon as they complete, so there is no purgatory to purge.";
+const PUSHED: &str =
+    "No effect: leaders push records to their followers, so there are no replica fetchers.";
+const METRICS: &str =
+    "No effect: metrics are served at /metrics, and metric reporters are not supported.";
+const CONTROLLERS: &str =
+    "No effect: controllers use Raudal's own protocol to communicate with each other.";
 const METADATA: &str =
-    "No effect: the metadata log is cut after each snapshot, and nothing else is kept.";
-const TIERED: &str = "No effect: there is no tiered storage.";
-const SHARE: &str = "No effect: there are no share groups yet.";
-const STREAMS: &str = "No effect: there are no streams groups yet.";
-const SASL: &str = "No effect: no mechanism that there is needs it.";
-const FOR_CLIENTS: &str =
-    "No effect: it is for those who log in with a token, and this node only checks tokens.";
-const JAVA_TLS: &str = "No effect: it is for Java's TLS, and this one is rustls.";
-const CLASSES: &str = "No effect: classes cannot be loaded.";
-const ASSIGNED: &str = "No effect: a group is assigned where its other requests are decided.";
+    "No effect: the metadata log is truncated after each snapshot, and nothing older is retained.";
+const TIERED: &str = "No effect: tiered storage is not supported.";
+const SHARE: &str = "No effect: share groups are not supported.";
+const STREAMS: &str = "No effect: streams groups are not supported.";
+const SASL: &str = "No effect: none of the supported SASL mechanisms uses this setting.";
+const FOR_CLIENTS: &str = "No effect: this setting is for clients that obtain OAuth tokens, and a node only validates tokens.";
+const JAVA_TLS: &str =
+    "No effect: this setting is specific to Java's TLS implementation, and Raudal uses rustls.";
+const CLASSES: &str = "No effect: Java plug-in classes cannot be loaded.";
+const ASSIGNED: &str = "No effect: assignments are computed together with the group's other requests, and are not offloaded.";
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static BROKER: &[(&str, &str)] = &[
-    ("add.partitions.to.txn.", "No effect: a request waits at the coordinator until the transaction before it is complete, and is not repeated."),
+    ("add.partitions.to.txn.", "No effect: a request waits at the coordinator until the previous transaction is complete, so it is not retried."),
     ("alter.config.policy.class.name", CLASSES),
-    ("alter.log.dirs.replication.quota.", "No effect: replicas are not moved between a broker's directories."),
+    ("alter.log.dirs.replication.quota.", "No effect: replicas cannot be moved between the log directories of a broker."),
     ("background.threads", THREADS),
     ("client.quota.callback.class", CLASSES),
-    ("controller.performance.", "No effect: slow decisions are not logged one by one."),
+    ("controller.performance.", "No effect: slow controller events are not logged individually."),
     ("controller.quorum.append.linger.ms", CONTROLLERS),
     ("controller.quorum.election.backoff.max.ms", CONTROLLERS),
     ("controller.quorum.fetch.", CONTROLLERS),
     ("controller.quorum.request.timeout.ms", CONTROLLERS),
     ("controller.quorum.retry.backoff.ms", CONTROLLERS),
     ("controller.socket.timeout.ms", CONTROLLERS),
-    ("cordoned.log.dirs", "No effect: every directory gets new replicas. raudal.broker.drain keeps them away from the whole broker."),
+    ("cordoned.log.dirs", "No effect: log directories cannot be cordoned. raudal.broker.drain keeps new replicas off a whole broker."),
     ("create.topic.policy.class.name", CLASSES),
     ("delete.records.purgatory.purge.interval.requests", PURGATORY),
-    ("early.start.listeners", "No effect: every listener serves once the node is ready."),
+    ("early.start.listeners", "No effect: all listeners start serving when the node is ready."),
     ("errors.deadletterqueue.", SHARE),
     ("fetch.purgatory.purge.interval.requests", PURGATORY),
     ("follower.fetch.last.tiered.offset.enable", TIERED),
     ("group.consumer.assignor.offload.enable", ASSIGNED),
-    ("group.coordinator.append.linger.ms", "No effect: what a group writes is written at once."),
+    ("group.coordinator.append.linger.ms", "No effect: the group coordinator appends its records immediately."),
     ("group.coordinator.background.threads", THREADS),
-    ("group.coordinator.cached.buffer.max.bytes", "No effect: groups keep no buffers between two writes."),
+    ("group.coordinator.cached.buffer.max.bytes", "No effect: the group coordinator does not cache buffers between writes."),
     ("group.coordinator.threads", THREADS),
     ("group.share.", SHARE),
     ("group.streams.", STREAMS),
     ("internal.metadata.", METADATA),
     ("kafka.metrics.", METRICS),
-    ("log.dir.failure.timeout.ms", "No effect: a failed directory is reported until a controller has heard of it."),
-    ("log.flush.start.offset.checkpoint.interval.ms", "No effect: log starts are written with the recovery points, every log.flush.offset.checkpoint.interval.ms."),
-    ("log.initial.task.delay.ms", "No effect: logs are looked after from the start."),
+    ("log.dir.failure.timeout.ms", "No effect: a broker keeps reporting a failed log directory until a controller has received the report."),
+    ("log.flush.start.offset.checkpoint.interval.ms", "No effect: log start offsets are checkpointed with the recovery points, every log.flush.offset.checkpoint.interval.ms."),
+    ("log.initial.task.delay.ms", "No effect: log maintenance starts without an initial delay."),
     ("log.local.retention.", TIERED),
-    ("log.preallocate", "No effect: segments take space as they grow."),
+    ("log.preallocate", "No effect: segment files are not preallocated."),
     ("log.remote.", TIERED),
-    ("metadata.log.max.snapshot.interval.ms", "No effect: snapshots follow from metadata.log.max.record.bytes.between.snapshots alone."),
+    ("metadata.log.max.snapshot.interval.ms", "No effect: only metadata.log.max.record.bytes.between.snapshots triggers snapshots."),
     ("metadata.log.segment.", METADATA),
     ("metadata.max.idle.interval.ms", CONTROLLERS),
     ("metadata.max.retention.", METADATA),
@@ -65,18 +68,18 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("metrics.", METRICS),
     ("num.io.threads", THREADS),
     ("num.network.threads", THREADS),
-    ("num.replica.alter.log.dirs.threads", "No effect: replicas are not moved between a broker's directories."),
+    ("num.replica.alter.log.dirs.threads", "No effect: replicas cannot be moved between the log directories of a broker."),
     ("num.replica.fetchers", PUSHED),
-    ("offsets.topic.compression.codec", "No effect: what groups write is not compressed."),
-    ("offsets.topic.replication.factor", "No effect: __consumer_offsets has a replica on every live broker up to 3, and gets more as brokers join."),
+    ("offsets.topic.compression.codec", "No effect: the records in __consumer_offsets are not compressed."),
+    ("offsets.topic.replication.factor", "No effect: __consumer_offsets has one replica for each live broker, up to 3, and gains replicas when brokers join."),
     ("principal.builder.class", CLASSES),
     ("producer.purgatory.purge.interval.requests", PURGATORY),
-    ("queued.max.requests", "No effect: requests that wait are bounded by their bytes, queued.max.request.bytes."),
+    ("queued.max.requests", "No effect: pending requests are limited by their total size, with queued.max.request.bytes."),
     ("remote.", TIERED),
-    ("replica.alter.log.dirs.io.max.bytes.per.second", "No effect: replicas are not moved between a broker's directories."),
+    ("replica.alter.log.dirs.io.max.bytes.per.second", "No effect: replicas cannot be moved between the log directories of a broker."),
     ("replica.fetch.", PUSHED),
     ("replica.socket.", PUSHED),
-    ("replication.quota.window.", "No effect: throttled replication is measured from one moment to the next."),
+    ("replication.quota.window.", "No effect: replication throttling is measured continuously, not over windows."),
     ("sasl.client.", SASL),
     ("sasl.kerberos.", SASL),
     ("sasl.login.", SASL),
@@ -85,34 +88,34 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("sasl.oauthbearer.jwt.retriever.class", FOR_CLIENTS),
     ("sasl.oauthbearer.scope", FOR_CLIENTS),
     ("sasl.oauthbearer.token.endpoint.url", FOR_CLIENTS),
-    ("sasl.server.max.receive.size", "No effect: a message of a login has 64 KiB at most."),
+    ("sasl.server.max.receive.size", "No effect: a message during authentication is always limited to 64 KiB."),
     ("security.providers", CLASSES),
-    ("server.max.startup.time.ms", "No effect: a start takes as long as the logs need; initial.broker.registration.timeout.ms bounds the wait for controllers."),
+    ("server.max.startup.time.ms", "No effect: startup takes as long as log recovery requires. initial.broker.registration.timeout.ms limits the wait for the controllers."),
     ("share.", SHARE),
-    ("socket.connection.setup.timeout.", "No effect: nodes wait for each other for a time of their own."),
-    ("socket.listen.backlog.size", "No effect: the system's own limit holds."),
-    ("socket.receive.buffer.bytes", "No effect: the system chooses the size, and adapts it to the connection."),
-    ("ssl.allow.", "No effect: the files that the ssl keys name are read again whatever names are in them."),
+    ("socket.connection.setup.timeout.", "No effect: connections between nodes use built-in timeouts."),
+    ("socket.listen.backlog.size", "No effect: the operating system's limit applies."),
+    ("socket.receive.buffer.bytes", "No effect: the operating system sizes the receive buffer of each connection automatically."),
+    ("ssl.allow.", "No effect: a keystore is reloaded even if the distinguished name or the subject alternative names of its certificate have changed."),
     ("ssl.engine.factory.class", CLASSES),
     ("ssl.keymanager.algorithm", JAVA_TLS),
     ("ssl.protocol", JAVA_TLS),
     ("ssl.provider", JAVA_TLS),
     ("ssl.secure.random.implementation", JAVA_TLS),
     ("ssl.trustmanager.algorithm", JAVA_TLS),
-    ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "No effect: a transaction is aborted at the moment when its timeout passes."),
-    ("transaction.remove.expired.transaction.cleanup.interval.ms", "No effect: a transactional id is removed at the moment when it expires."),
-    ("transaction.state.log.min.isr", "No effect: __transaction_state has the cluster's min.insync.replicas, as far as it has that many replicas."),
-    ("transaction.state.log.replication.factor", "No effect: __transaction_state has a replica on every live broker up to 3, and gets more as brokers join."),
-    ("transaction.two.phase.commit.enable", "No effect: Kafka 4.4 has no stable version of InitProducerId that asks for it."),
-    ("unstable.api.versions.enable", "No effect: no API has versions that are not stable."),
-    ("unstable.feature.versions.enable", "No effect: no feature has levels that are not stable."),
+    ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "No effect: a transaction is aborted as soon as it times out."),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", "No effect: a transactional ID is removed as soon as it expires."),
+    ("transaction.state.log.min.isr", "No effect: __transaction_state uses the cluster's min.insync.replicas, limited to its number of replicas."),
+    ("transaction.state.log.replication.factor", "No effect: __transaction_state has one replica for each live broker, up to 3, and gains replicas when brokers join."),
+    ("transaction.two.phase.commit.enable", "No effect: Kafka 4.4 has no stable version of InitProducerId that can request two-phase commit."),
+    ("unstable.api.versions.enable", "No effect: there are no unstable API versions."),
+    ("unstable.feature.versions.enable", "No effect: there are no unstable feature levels."),
 ];
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static TOPIC: &[(&str, &str)] = &[
     ("errors.deadletterqueue.", SHARE),
     ("local.retention.", TIERED),
-    ("preallocate", "No effect: segments take space as they grow."),
+    ("preallocate", "No effect: segment files are not preallocated."),
     ("remote.", TIERED),
 ];
 

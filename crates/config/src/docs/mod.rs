@@ -19,7 +19,7 @@ const ONLY_AT_RUN_TIME: &[&str] = &[
     "raudal.broker.drain",
 ];
 
-const ONLY_IN_FILE: &str = "No effect at run time: the node's file sets it.";
+const ONLY_IN_FILE: &str = "No effect at run time: this key can only be set in server.properties.";
 
 /// The description of an unknown key that was set at run time.
 pub(crate) fn describe_unlisted(name: &str) -> &'static str {
@@ -31,7 +31,7 @@ pub(crate) fn describe_unlisted(name: &str) -> &'static str {
     why_idle_in_file(name)
         .or_else(of_listener)
         .or_else(only_in_file)
-        .unwrap_or("No effect: this version does not know the key.")
+        .unwrap_or("No effect: the key is unknown in this version.")
 }
 
 /// What the key does, or why it has no effect. `None` if the scope has no such key.
@@ -51,7 +51,7 @@ pub fn has_effect(scope: Scope, name: &str) -> bool {
 #[must_use]
 pub fn why_idle_in_file(name: &str) -> Option<&'static str> {
     if ONLY_AT_RUN_TIME.contains(&name) {
-        return Some("No effect in a file: it is set on the broker at run time.");
+        return Some("No effect in a file: this key can only be set as a dynamic broker config.");
     }
     if let Some((_, key)) = of_listener::split(name) {
         let why = listener_keys::why_idle(name)?;

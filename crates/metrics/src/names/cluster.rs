@@ -3,7 +3,7 @@
 use super::{Family, Kind};
 
 families! {
-    BROKERS Gauge "kafka_brokers" [] "Brokers in service.";
-    BROKER_INFO Gauge "kafka_broker_info" ["id", "address"] "Always 1, for each broker in service.";
-    PARTITIONS Gauge "kafka_topic_partitions" ["topic"] "Partitions of the topic.";
+    BROKERS Gauge "kafka_brokers" [] "Number of active brokers.";
+    BROKER_INFO Gauge "kafka_broker_info" ["id", "address"] "Always 1, with one series for each active broker.";
+    PARTITIONS Gauge "kafka_topic_partitions" ["topic"] "Number of partitions of the topic.";
 }

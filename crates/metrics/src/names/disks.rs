@@ -3,14 +3,14 @@
 use super::{Family, Kind};
 
 families! {
-    OFFLINE_COUNT Gauge "kafka_log_logmanager_offlinelogdirectorycount" [] "Log directories that have failed.";
-    OFFLINE Gauge "raudal_log_dir_offline" ["dir"] "1 if the log directory has failed.";
-    SIZE Gauge "raudal_log_dir_size_bytes" ["dir"] "Size of the file system of the log directory.";
-    FREE Gauge "raudal_log_dir_free_bytes" ["dir"] "Free bytes on the file system of the log directory.";
-    USED Gauge "raudal_log_bytes" [] "Bytes in the logs of all replicas on this broker.";
-    FULL Gauge "raudal_disk_full" [] "1 from a write that found no room until there is room again.";
-    FSYNC Histogram "raudal_fsync_duration_seconds" [] "Time that the disk took to make a file or a directory durable.";
-    LOGS_FOUND Gauge "raudal_recovery_logs" [] "Logs that were found when the broker started.";
-    LOGS_OPENED Gauge "raudal_recovery_logs_done" [] "Those of them that are opened, and recovered if they had to be.";
-    RECOVERY_TIME Gauge "raudal_recovery_duration_seconds" [] "Time that opening the logs took when the broker started.";
+    OFFLINE_COUNT Gauge "kafka_log_logmanager_offlinelogdirectorycount" [] "Number of log directories that are offline after a failure.";
+    OFFLINE Gauge "raudal_log_dir_offline" ["dir"] "1 if the log directory is offline after a failure.";
+    SIZE Gauge "raudal_log_dir_size_bytes" ["dir"] "Size of the file system that contains the log directory, in bytes.";
+    FREE Gauge "raudal_log_dir_free_bytes" ["dir"] "Free space on the file system that contains the log directory, in bytes.";
+    USED Gauge "raudal_log_bytes" [] "Total size of the logs of all replicas on this broker, in bytes.";
+    FULL Gauge "raudal_disk_full" [] "1 after a write has failed because a disk is full, until space is available again.";
+    FSYNC Histogram "raudal_fsync_duration_seconds" [] "Time taken to flush a file or a directory to disk (fsync).";
+    LOGS_FOUND Gauge "raudal_recovery_logs" [] "Number of logs that the broker found at startup.";
+    LOGS_OPENED Gauge "raudal_recovery_logs_done" [] "Number of logs found at startup that have been opened and, if necessary, recovered.";
+    RECOVERY_TIME Gauge "raudal_recovery_duration_seconds" [] "Time taken to open and recover the logs at startup.";
 }

@@ -3,5 +3,5 @@
 use super::{Family, Kind};
 
 families! {
-    LEFT_OUT Gauge "raudal_metrics_left_out" ["limit"] "Topics, partitions, groups or offsets that have no series because of the key that the label names.";
+    LEFT_OUT Gauge "raudal_metrics_left_out" ["limit"] "Number of topics, partitions, groups or offsets whose series are omitted because of the configuration key in the limit label.";
 }

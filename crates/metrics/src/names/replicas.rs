@@ -3,19 +3,19 @@
 use super::{Family, Kind};
 
 families! {
-    STATE Gauge "kafka_server_kafkaserver_brokerstate" [] "1 starting, 2 opening logs, 3 running, 6 handing over, 7 closing logs.";
-    FENCED Gauge "raudal_broker_fenced" [] "1 while the cluster does not let this broker lead, as far as it knows.";
-    METADATA_OFFSET Gauge "kafka_server_brokermetadatametrics_last_applied_record_offset" [] "Offset of the metadata log up to which this broker has applied it.";
-    LEADERS Gauge "kafka_server_replicamanager_leadercount" [] "Partitions that this broker leads.";
-    PARTITIONS Gauge "kafka_server_replicamanager_partitioncount" [] "Replicas on this broker.";
-    UNDER_REPLICATED Gauge "kafka_server_replicamanager_underreplicatedpartitions" [] "Partitions led here with fewer replicas in sync than assigned.";
-    UNDER_MIN_ISR Gauge "kafka_server_replicamanager_underminisrpartitioncount" [] "Partitions led here with fewer replicas in sync than min.insync.replicas.";
-    AT_MIN_ISR Gauge "kafka_server_replicamanager_atminisrpartitioncount" [] "Partitions led here with exactly min.insync.replicas in sync.";
-    OFFLINE Gauge "kafka_server_replicamanager_offlinereplicacount" [] "Replicas assigned to this broker whose logs cannot be used.";
-    REASSIGNING Gauge "kafka_server_replicamanager_reassigningpartitions" [] "Partitions led here that are being reassigned.";
-    ISR_SHRINKS Counter "kafka_server_replicamanager_isrshrinks_total" [] "Changes that took replicas out of the ISR of a partition led here.";
-    ISR_EXPANDS Counter "kafka_server_replicamanager_isrexpands_total" [] "Changes that added replicas to the ISR of a partition led here.";
-    ELECTED Counter "raudal_leaderships_taken_total" [] "Times that this broker was elected to lead a partition that existed before.";
-    LAG_RECORDS Gauge "raudal_replication_lag_records" ["follower"] "Records of partitions led here that a connected follower has not acknowledged.";
-    LAG_SECONDS Gauge "raudal_replication_lag_seconds" ["follower"] "Longest time since a follower that is behind or away had all of a partition led here.";
+    STATE Gauge "kafka_server_kafkaserver_brokerstate" [] "State of the broker: 1 starting, 2 recovering logs, 3 running, 6 in controlled shutdown, 7 closing logs.";
+    FENCED Gauge "raudal_broker_fenced" [] "1 while this broker is fenced, as far as it knows. A fenced broker cannot lead partitions.";
+    METADATA_OFFSET Gauge "kafka_server_brokermetadatametrics_last_applied_record_offset" [] "Offset up to which this broker has applied the metadata log.";
+    LEADERS Gauge "kafka_server_replicamanager_leadercount" [] "Number of partitions that this broker leads.";
+    PARTITIONS Gauge "kafka_server_replicamanager_partitioncount" [] "Number of replicas on this broker.";
+    UNDER_REPLICATED Gauge "kafka_server_replicamanager_underreplicatedpartitions" [] "Number of under-replicated partitions that this broker leads. They have fewer in-sync replicas than assigned replicas.";
+    UNDER_MIN_ISR Gauge "kafka_server_replicamanager_underminisrpartitioncount" [] "Number of partitions under min ISR that this broker leads. They have fewer than min.insync.replicas in-sync replicas.";
+    AT_MIN_ISR Gauge "kafka_server_replicamanager_atminisrpartitioncount" [] "Number of partitions at min ISR that this broker leads. They have exactly min.insync.replicas in-sync replicas.";
+    OFFLINE Gauge "kafka_server_replicamanager_offlinereplicacount" [] "Number of offline replicas, which are assigned to this broker but whose logs cannot be used.";
+    REASSIGNING Gauge "kafka_server_replicamanager_reassigningpartitions" [] "Number of partitions that this broker leads and that are being reassigned.";
+    ISR_SHRINKS Counter "kafka_server_replicamanager_isrshrinks_total" [] "Number of ISR shrinks in the partitions that this broker leads.";
+    ISR_EXPANDS Counter "kafka_server_replicamanager_isrexpands_total" [] "Number of ISR expansions in the partitions that this broker leads.";
+    ELECTED Counter "raudal_leaderships_taken_total" [] "Number of times that this broker was elected leader of a partition, excluding new partitions.";
+    LAG_RECORDS Gauge "raudal_replication_lag_records" ["follower"] "Number of records that a connected follower has not acknowledged, in the partitions that this broker leads.";
+    LAG_SECONDS Gauge "raudal_replication_lag_seconds" ["follower"] "Longest time since a lagging or disconnected follower was last caught up, among the partitions that this broker leads.";
 }
