@@ -28,7 +28,7 @@ pub(crate) enum Command {
     List(list::List),
     /// Reassign partitions to other brokers and wait until the reassignment completes
     #[command(after_help = r#move::EXAMPLES)]
-    Move(r#move::Move),
+    Move(Move),
     /// Transfer partition leadership to another in-sync replica
     #[command(after_help = transfer::EXAMPLES)]
     Transfer(transfer::Transfer),
