@@ -123,6 +123,9 @@ async fn carry_out(command: Command, context: &Context) -> Result {
             | Command::Partition(partition::Command::Move(_) | partition::Command::Rebalance(_))
             | Command::Broker(broker::Command::Drain(_) | broker::Command::Decommission(_))
             | Command::Cluster(cluster::Command::Roll(_) | cluster::Command::Grow(_))
+            | Command::Cluster(cluster::Command::Maintenance(
+                broker::MaintenanceCommand::Enable(_)
+            ))
     );
     let run = async || Box::pin(cli::run(command, context)).await;
     until_interrupted(run, says_goodbye, context).await

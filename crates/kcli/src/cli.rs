@@ -44,6 +44,9 @@ pub(crate) enum Command {
     /// Produce records to a topic, one per input line
     Produce(Box<cmd::produce::Produce>),
     /// Consume records from topics and print them
+    ///
+    /// Without a start offset, only new records are read. `--timeout` is how long to wait for
+    /// another record before exiting.
     Consume(Box<cmd::consume::Consume>),
     /// Manage consumer groups: show lag and members, reset offsets
     #[command(subcommand, visible_alias = "consumer-groups")]
@@ -156,7 +159,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Migrate(command) => cmd::migrate::run(command, context).await,
         Command::Events(events) => cmd::events::run(events, context).await,
         Command::History(history) => cmd::events::history(history, context).await,
-        Command::Security(command) => cmd::security::run(&command, context),
+        Command::Security(command) => cmd::security::run(command, context).await,
         Command::Perf(command) => cmd::perf::run(command, context).await,
         Command::Dev(command) => cmd::dev::run(command, context).await,
         Command::Drill(command) => cmd::drill::run(command, context).await,
@@ -274,6 +277,16 @@ mod tests {
             parse("kcli reassign cities/0 1,2 --no-wait"),
             Command::Reassign(_)
         ));
+        for line in [
+            "kcli partition reassign cities/0 1,2",
+            "kcli group seek billing --to start",
+            "kcli security acl list",
+            "kcli cluster config describe broker/default",
+            "kcli cluster maintenance enable 2",
+            "kcli cluster maintenance disable 2",
+        ] {
+            parse(line);
+        }
         let root = Cli::command();
         let visible: Vec<&str> = root
             .get_subcommands()
@@ -283,6 +296,14 @@ mod tests {
         for name in ["consumer-groups", "transactions", "schema", "reassign"] {
             assert!(visible.contains(&name), "{name}: {visible:?}");
         }
+    }
+
+    #[test]
+    fn long_help_is_shown() {
+        let mut root = for_help();
+        let consume = root.find_subcommand_mut("consume").expect("consume");
+        let help = consume.render_long_help().to_string();
+        assert!(help.contains("only new records are read"), "{help}");
     }
 
     #[test]

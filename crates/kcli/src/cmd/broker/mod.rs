@@ -40,6 +40,24 @@ pub(crate) enum Command {
     Config(ConfigOf),
 }
 
+/// The subcommands of `kcli cluster maintenance`, which are other names for `drain` and `resume`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum MaintenanceCommand {
+    /// Transfer a broker's leaderships to other brokers (alias of `kcli broker drain`)
+    Enable(drain::Drain),
+    /// Allow a drained broker to lead partitions again (alias of `kcli broker resume`)
+    Disable(drain::Resume),
+}
+
+impl From<MaintenanceCommand> for Command {
+    fn from(command: MaintenanceCommand) -> Self {
+        match command {
+            MaintenanceCommand::Enable(drain) => Self::Drain(drain),
+            MaintenanceCommand::Disable(resume) => Self::Resume(resume),
+        }
+    }
+}
+
 /// Show a broker's configs.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigOf {

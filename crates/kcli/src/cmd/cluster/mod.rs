@@ -48,6 +48,12 @@ pub(crate) enum Command {
     /// Replace a failed node or disk
     #[command(subcommand, after_help = replace::EXAMPLES)]
     Replace(Box<replace::Replace>),
+    /// Show and change configs (alias of `kcli config`)
+    #[command(subcommand)]
+    Config(super::config::Command),
+    /// Put a broker into maintenance or end it (alias of `kcli broker drain` and `resume`)
+    #[command(subcommand)]
+    Maintenance(super::broker::MaintenanceCommand),
 }
 
 /// Runs a verb.
@@ -61,6 +67,10 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Roll(roll) => Box::pin(roll::run(*roll, context)).await,
         Command::Grow(grow) => Box::pin(grow::run(*grow, context)).await,
         Command::Replace(replace) => Box::pin(replace::run(*replace, context)).await,
+        Command::Config(config) => super::config::run(config, context).await,
+        Command::Maintenance(command) => {
+            Box::pin(super::broker::run(command.into(), context)).await
+        }
         Command::Id => {
             let cluster = context.client().await?.cluster();
             let id = cluster.cluster_id.clone().unwrap_or_default();

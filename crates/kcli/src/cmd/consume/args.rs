@@ -21,9 +21,7 @@ use crate::topics::property;
 /// How long the group's coordinator may take to answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
-/// Consume records from topics. Without a start offset, only new records are read.
-///
-/// `--timeout` is how long to wait for another record before exiting.
+/// The arguments of `kcli consume`.
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
     /// The topics to consume
@@ -127,7 +125,7 @@ impl Consume {
     /// Checks combinations of options, before any request is sent.
     pub(super) fn check(&self) -> Result {
         if self.topics.is_empty() && self.regex.is_none() {
-            return Err(Failure::usage("which topic?").hint("see `kcli topic list`"));
+            return Err(Failure::usage("no topic specified").hint("see `kcli topic list`"));
         }
         Ok(())
     }
@@ -140,7 +138,9 @@ impl Consume {
             // Offsets and partitions were given, which a group would decide itself. So events are read without the
             // configured group.
             settings.group.group_id.clear();
-            context.remark(&format!("reading without the group that {origin} names"));
+            context.remark(&format!(
+                "consuming without the group that is set in {origin}"
+            ));
         }
         let flags = [
             ("group.id", &self.group),
@@ -171,23 +171,23 @@ impl Consume {
     /// Refuses options for what a group decides itself.
     fn check_group(&self) -> Result {
         if self.partitions.is_some() {
-            return Err(
-                Failure::usage("-p: the members of a group share out the partitions")
-                    .hint("leave out --group to read a partition of your choice"),
-            );
+            return Err(Failure::usage(
+                "-p cannot be used with a group, which assigns partitions to its members",
+            )
+            .hint("omit --group to consume a specific partition"));
         }
         if self.offset.is_some() || self.tail.is_some() {
-            return Err(
-                Failure::usage("--offset: a group goes on where it has come to")
-                    .hint("`kcli group reset GROUP --to WORD` sends it elsewhere")
-                    .hint("--from-beginning holds where it has committed nothing yet"),
-            );
+            return Err(Failure::usage(
+                "--offset cannot be used with a group, which resumes at its committed offsets",
+            )
+            .hint("`kcli group reset GROUP --to WORD` changes the committed offsets")
+            .hint("--from-beginning applies to partitions without a committed offset"));
         }
         if self.regex.is_some() && !self.topics.is_empty() {
-            return Err(
-                Failure::usage("--regex: a group reads topics by name or by pattern")
-                    .hint("write one pattern for all of them"),
-            );
+            return Err(Failure::usage(
+                "--regex: a group subscribes either to topic names or to a pattern, not both",
+            )
+            .hint("specify one pattern that matches all the topics"));
         }
         Ok(())
     }
@@ -231,10 +231,10 @@ impl Consume {
             (Format::Table, None) => Ok(Style::Layout(self.layout()?)),
             (Format::Wide, None) => Ok(Style::Layout(Layout::everything())),
             (Format::Yaml | Format::Name, _) => Err(Failure::usage(
-                "events have no such form: use -o json, jsonl, csv or wide",
+                "records cannot be printed in this format: use -o json, jsonl, csv or wide",
             )),
             (_, Some(_)) => Err(Failure::usage(
-                "-f and -o: one of them says how events look",
+                "-f and -o cannot be combined: both set the output format of records",
             )),
         }
     }
@@ -257,6 +257,6 @@ fn isolation_level(text: &str) -> Result<IsolationLevel, String> {
     match text {
         "read_uncommitted" => Ok(IsolationLevel::ReadUncommitted),
         "read_committed" => Ok(IsolationLevel::ReadCommitted),
-        _ => Err("know read_uncommitted and read_committed".to_owned()),
+        _ => Err("expected read_uncommitted or read_committed".to_owned()),
     }
 }

@@ -33,6 +33,7 @@ pub(crate) enum Command {
     /// Show the committed offset and consumer lag of groups for each partition
     Lag(lag::Lag),
     /// Reset a group's committed offsets, after a preview and a confirmation
+    #[command(visible_alias = "seek")]
     Reset(Box<Reset>),
     /// Delete consumer groups and all their committed offsets
     #[command(visible_alias = "rm")]

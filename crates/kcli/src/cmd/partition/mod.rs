@@ -27,7 +27,7 @@ pub(crate) enum Command {
     #[command(visible_alias = "ls", after_help = list::EXAMPLES)]
     List(list::List),
     /// Reassign partitions to other brokers and wait until the reassignment completes
-    #[command(after_help = r#move::EXAMPLES)]
+    #[command(visible_alias = "reassign", after_help = r#move::EXAMPLES)]
     Move(Move),
     /// Transfer partition leadership to another in-sync replica
     #[command(after_help = transfer::EXAMPLES)]

@@ -1,4 +1,4 @@
-//! `kcli security`: files for a cluster that asks its clients and its nodes who they are.
+//! `kcli security`: generates TLS certificates and a secured configuration.
 
 mod authority;
 mod certify;
@@ -15,7 +15,7 @@ use crate::failure::Result;
 pub(crate) use files::{BrokerPorts, Member};
 pub(crate) use found::{Shared, is_reserved_key, write_all};
 
-/// Verbs on the files of a locked cluster.
+/// The subcommands of `kcli security`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Generate TLS certificates, each node's server.properties and admin credentials for a new cluster
@@ -24,12 +24,16 @@ pub(crate) enum Command {
     /// Issue a TLS certificate from the CA that `init` created, for a new node or as a renewal
     #[command(after_help = certify::EXAMPLES)]
     Certify(certify::Certify),
+    /// Create, list, delete and explain ACLs (alias of `kcli acl`)
+    #[command(subcommand)]
+    Acl(super::acl::Command),
 }
 
 /// Runs a verb.
-pub(crate) fn run(command: &Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &Context) -> Result {
     match command {
-        Command::Init(init) => init::run(init, context),
-        Command::Certify(certify) => certify::run(certify, context),
+        Command::Init(init) => init::run(&init, context),
+        Command::Certify(certify) => certify::run(&certify, context),
+        Command::Acl(acl) => super::acl::run(acl, context).await,
     }
 }
