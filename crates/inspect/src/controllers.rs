@@ -19,13 +19,13 @@ const OTHERS_AFTER: Duration = Duration::from_millis(500);
 const BROKER_WITHIN: Duration = Duration::from_secs(1);
 
 /// What does not work without a majority of the controllers.
-pub const LOSS: &str = "no other leader is elected, nothing can be created or changed, and writing waits \
-                               for replicas that are down";
+pub const LOSS: &str = "no leaders can be elected, metadata cannot be changed, and writes \
+                        wait for replicas that are down";
 /// What to do about it.
 pub const REMEDY: &str = "start the controllers that are down";
 /// How to avoid it.
-pub const PREVENTION: &str =
-    "of three voters one may be down, of two none: see `kcli quorum add-voter`";
+pub const PREVENTION: &str = "a quorum of three voters tolerates one failure, a quorum of two \
+                              none: see `kcli quorum add-voter`";
 
 /// Why a request had no result.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +40,7 @@ impl Untold {
     /// No answer in time.
     pub fn within(time: Duration) -> Self {
         Self {
-            why: format!("no answer within {} s", time.as_secs()),
+            why: format!("no response within {} s", time.as_secs()),
             is_silent: true,
         }
     }

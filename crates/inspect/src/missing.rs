@@ -64,7 +64,7 @@ pub(crate) async fn data_loss(
                 tracing::debug!(
                     broker = broker.id,
                     ?response,
-                    "lost records are not reported"
+                    "the broker returned no report of lost records"
                 );
                 None
             }

@@ -22,8 +22,9 @@ const NAMED_REPLICAS_MAX: usize = 10;
 
 const RECOVERY_REMEDY: &str = "start all brokers; if that is not enough or they cannot come back, `kcli partition \
                                elect-unclean TOPIC` elects the most complete live replica, and may lose records";
-const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` folder, which `kcli debug dump-log --events` \
-                                reads; to accept the loss, remove the folder `discarded` from that broker's log directories";
+const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` directory, which `kcli \
+    debug dump-log --events` reads; to accept the loss, remove the directory `discarded` from \
+    that broker's log directories";
 
 /// A reason why the cluster is unhealthy, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
@@ -159,8 +160,8 @@ fn of_nodes(look: &Look, now_ms: i64) -> Vec<Reason> {
     for (id, dirs) in &look.log_dirs {
         if let Err(untold) = dirs {
             let what = match untold.is_silent {
-                true => "does not answer",
-                false => "does not tell about its disks",
+                true => "does not respond",
+                false => "did not describe its log directories",
             };
             let message = format!("broker {id} {what}: {}", untold.why);
             reasons.push(Reason::new("brokerUnreachable", message).blames([*id]));
@@ -191,7 +192,8 @@ fn incomplete(missing: &[Missing]) -> Vec<Reason> {
             partition, broker, ..
         } = &missing[0];
         let message = format!(
-            "broker {broker}: partition {partition} lacks offsets {ranges}, its files are gone"
+            "broker {broker}: partition {partition} lacks offsets {ranges} because segment files \
+             are missing"
         );
         Reason::new("recordsMissing", message).blames([*broker])
     };
@@ -239,15 +241,15 @@ fn quorum(look: &Look, now_ms: i64) -> Vec<Reason> {
         Some(Err(untold)) => {
             let why = &untold.why;
             let message = match untold.is_silent {
-                true => format!("the controllers do not answer ({why}): {LOSS}; {REMEDY}"),
-                false => format!("the state of the controllers is not told: {why}"),
+                true => format!("the controllers do not respond ({why}): {LOSS}; {REMEDY}"),
+                false => format!("cannot describe the controller quorum: {why}"),
             };
             vec![Reason::new("quorumUnreachable", message)]
         }
         Some(Ok(quorum)) if quorum.leader_id < 0 => {
             vec![Reason::new(
                 "quorumLeaderless",
-                format!("the controllers have no leader: {LOSS}; {REMEDY}"),
+                format!("the controller quorum has no leader: {LOSS}; {REMEDY}"),
             )]
         }
         Some(Ok(quorum)) => lagging(quorum, now_ms)
@@ -275,12 +277,15 @@ pub fn lagging(quorum: &QuorumDescription, now_ms: i64) -> Vec<(i32, String)> {
         // A leader elected because another voter died has never received a fetch from that voter.
         let is_unheard = leaders_ms.is_some() && voter.last_fetch_ms <= 0;
         if voter.log_end_offset < 0 || is_unheard {
-            lagging.push((voter.node_id, "has not been heard of".to_owned()));
+            lagging.push((
+                voter.node_id,
+                "has not fetched from the quorum leader".to_owned(),
+            ));
         } else if voter.last_fetch_ms > 0 && silent_ms > VOTER_LAG_MS {
             let seconds = silent_ms / 1000;
             lagging.push((
                 voter.node_id,
-                format!("has not been heard of for {seconds} s"),
+                format!("has not fetched from the quorum leader for {seconds} s"),
             ));
         } else if voter.last_caught_up_ms > 0
             && behind_ms > VOTER_LAG_MS
@@ -289,7 +294,10 @@ pub fn lagging(quorum: &QuorumDescription, now_ms: i64) -> Vec<(i32, String)> {
             let count = end - voter.log_end_offset;
             lagging.push((
                 voter.node_id,
-                format!("is {count} records behind for {} s", behind_ms / 1000),
+                format!(
+                    "is {count} records behind and has not caught up for {} s",
+                    behind_ms / 1000
+                ),
             ));
         }
     }
@@ -448,8 +456,9 @@ mod tests {
         assert_eq!(
             told,
             [
-                "broker 1: partition t-3 lacks offsets 0-9, 20-20, its files are gone",
-                "broker 2: partition t-3 lacks offsets 5-6, its files are gone",
+                "broker 1: partition t-3 lacks offsets 0-9, 20-20 because segment files are \
+                 missing",
+                "broker 2: partition t-3 lacks offsets 5-6 because segment files are missing",
             ]
         );
     }

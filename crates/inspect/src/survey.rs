@@ -120,7 +120,7 @@ impl Survey {
         if let Some(error) = self.unreached.lock().get(&node_id) {
             return Err(error.clone());
         }
-        let result = within(time, &format!("ask broker {node_id}"), call).await;
+        let result = within(time, &format!("query broker {node_id}"), call).await;
         if let Err(error) = &result
             && !matches!(error, Error::Refused(_))
         {

@@ -22,10 +22,11 @@ pub fn parse(text: &str, now_ms: TimestampMs) -> Result<TimestampMs, String> {
     let is_utc = UTC.contains(&named.trim_start_matches(':').trim_start_matches("Etc/"));
     if zone.is_unknown() && !is_utc && is_local(text) {
         return Err(format!(
-            "TZ={named} is no time zone that is known on this machine: write when it is in UTC, as 2026-01-31T12:00:00Z"
+            "TZ={named} is not a time zone known on this machine: give the time in UTC, for \
+             example 2026-01-31T12:00:00Z"
         ));
     }
-    moment(text, now_ms, &zone).ok_or_else(|| format!("{text:?} is no moment: write {FORMS}"))
+    moment(text, now_ms, &zone).ok_or_else(|| format!("{text:?} is not a valid time: use {FORMS}"))
 }
 
 /// Parses the timestamp of an event: the forms after `@`, or any other number of milliseconds.
@@ -113,7 +114,7 @@ fn duration_ms(text: &str) -> Option<TimestampMs> {
 /// # Errors
 /// A sentence with examples.
 pub fn duration(text: &str) -> Result<std::time::Duration, String> {
-    let error = || format!("{text:?} is no duration: write 500ms, 5s, 2m or 1h30m");
+    let error = || format!("{text:?} is not a valid duration: use 500ms, 5s, 2m or 1h30m");
     if let Ok(seconds) = text.parse::<u32>() {
         return Ok(std::time::Duration::from_secs(seconds.into()));
     }

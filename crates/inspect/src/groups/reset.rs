@@ -46,7 +46,7 @@ impl ResetFacts {
 fn answered(offsets: &Offsets, partition: &TopicPartition) -> Result<Offset, String> {
     match offsets.get(partition) {
         Some(Ok(offset)) => Ok(*offset),
-        Some(Err(error)) => Err(format!("{partition} is left where it is: {error}")),
+        Some(Err(error)) => Err(format!("the offset of {partition} was not reset: {error}")),
         None => Err(format!("{partition} does not exist")),
     }
 }
@@ -96,7 +96,7 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
             Some(_) => found.unwrap_or(known.log_end),
             None => {
                 return Err(format!(
-                    "{partition}: its log was not searched for that time"
+                    "{partition}: the offset for that timestamp was not looked up"
                 ));
             }
         },
@@ -105,7 +105,7 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
             Some(before) => before.saturating_add(*count),
             None => {
                 return Err(format!(
-                    "{partition}: nothing is committed that could be shifted"
+                    "{partition}: there is no committed offset to shift"
                 ));
             }
         },
@@ -113,13 +113,13 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
             Some(offset) => offset,
             None => {
                 return Err(format!(
-                    "{partition}: group {other} has committed nothing there"
+                    "{partition}: group {other} has no committed offset for this partition"
                 ));
             }
         },
         Target::File(path) => match found {
             Some(offset) => offset,
-            None => return Err(format!("{partition}: not in {}", path.display())),
+            None => return Err(format!("{partition}: not listed in {}", path.display())),
         },
     };
     let after = wanted.clamp(known.log_start, known.log_end.max(known.log_start));
@@ -143,9 +143,9 @@ impl Change {
         let (start, end) = self.log;
         match self.wanted {
             Some(wanted) if wanted < start => {
-                format!("{wanted} is gone: the log starts at {start}")
+                format!("{wanted} is out of range: the log starts at {start}")
             }
-            Some(wanted) => format!("{wanted} is not there yet: the log ends at {end}"),
+            Some(wanted) => format!("{wanted} is out of range: the log ends at {end}"),
             None if !self.is_change() => "no change".to_owned(),
             None => String::new(),
         }
@@ -211,6 +211,6 @@ mod tests {
         };
         let change = decide(&TopicPartition::new("t", 0), &Target::Offset(30), known);
         let change = change.expect("a change");
-        assert_eq!(change.remark(), "30 is not there yet: the log ends at 20");
+        assert_eq!(change.remark(), "30 is out of range: the log ends at 20");
     }
 }

@@ -35,8 +35,8 @@ impl Target {
     pub fn parse(text: &str, now_ms: TimestampMs) -> Result<Self, String> {
         let error = || {
             format!(
-                "--to {text}: write start, end, @TIME, +10 (ten further), -10 (ten back), 42, \
-                 group:OTHER, file:FILE or current"
+                "invalid --to {text}: use start, end, @TIME, +10 (ten forward), -10 (ten back), \
+                 42, group:OTHER, file:FILE or current"
             )
         };
         match text {

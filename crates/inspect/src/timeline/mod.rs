@@ -148,7 +148,7 @@ async fn within<A>(
     asking: impl Future<Output = Result<A, AskError>>,
 ) -> Result<A, AskError> {
     timeout(after, asking).await.unwrap_or_else(|_elapsed| {
-        let what = format!("a question to broker {node}");
+        let what = format!("a request to broker {node}");
         Err(Error::TimedOut {
             what,
             after,
