@@ -105,7 +105,10 @@ pub fn judge(claims: &Claims, read_back: &[Numbered]) -> Verdict {
         if highest.is_some_and(|highest| *sequence < highest) {
             verdict.out_of_order += 1;
             verdict.sample(|| {
-                format!("partition {partition}: record {sequence} at offset {offset} is behind a later one")
+                format!(
+                    "partition {partition}: record {sequence} at offset {offset} is out of order: \
+                     it follows a later record"
+                )
             });
         }
         highest = highest.max(Some(*sequence));
@@ -113,7 +116,10 @@ pub fn judge(claims: &Claims, read_back: &[Numbered]) -> Verdict {
         if let Some(said) = said.filter(|said| *said != offset) {
             verdict.moved += 1;
             verdict.sample(|| {
-                format!("partition {partition}: record {sequence} was acknowledged at offset {said} and is at {offset}")
+                format!(
+                    "partition {partition}: record {sequence} was acknowledged at offset {said} \
+                     but is at offset {offset}"
+                )
             });
         }
     }
@@ -139,7 +145,10 @@ pub fn judge(claims: &Claims, read_back: &[Numbered]) -> Verdict {
         if !is_there && !is_again() {
             verdict.vanished += 1;
             verdict.sample(|| {
-                format!("partition {partition}: record {sequence} was read at offset {offset} and is gone")
+                format!(
+                    "partition {partition}: record {sequence} was read at offset {offset} but is \
+                     no longer there"
+                )
             });
         }
     }

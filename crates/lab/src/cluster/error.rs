@@ -19,7 +19,7 @@ pub enum Error {
         why: String,
     },
     /// The server's program cannot be run.
-    #[error("{} cannot be run: {why}", program.display())]
+    #[error("cannot run {}: {why}", program.display())]
     Run {
         /// The program.
         program: PathBuf,
@@ -27,7 +27,7 @@ pub enum Error {
         why: io::Error,
     },
     /// The node's directories could not be formatted.
-    #[error("node {node} cannot be prepared: {said}")]
+    #[error("cannot prepare node {node}: {said}")]
     Format {
         /// The node.
         node: i32,
@@ -35,7 +35,7 @@ pub enum Error {
         said: String,
     },
     /// There is no node with this id.
-    #[error("there is no node {node}; there are {}", listed(known))]
+    #[error("there is no node {node}; the nodes are {}", listed(known))]
     NoNode {
         /// The id.
         node: i32,
@@ -43,7 +43,7 @@ pub enum Error {
         known: Vec<i32>,
     },
     /// The node has ended by itself.
-    #[error("node {node} has ended")]
+    #[error("node {node} has exited")]
     Ended {
         /// The node.
         node: i32,
@@ -53,13 +53,13 @@ pub enum Error {
         log: PathBuf,
     },
     /// The node's process has ended or was never started.
-    #[error("node {node} is down already")]
+    #[error("node {node} is already down")]
     Down {
         /// The node.
         node: i32,
     },
     /// The system refuses to send a signal.
-    #[error("signal to process {pid}: {why}")]
+    #[error("cannot send a signal to process {pid}: {why}")]
     Signal {
         /// The process.
         pid: i32,
@@ -67,7 +67,7 @@ pub enum Error {
         why: io::Error,
     },
     /// A signal had no effect.
-    #[error("node {node}: process {pid} does not obey the signal")]
+    #[error("node {node}: process {pid} did not react to the signal")]
     Disobeyed {
         /// The node.
         node: i32,
@@ -83,7 +83,7 @@ pub enum Error {
         patience: Duration,
     },
     /// Another program uses a port of a node that was to start again.
-    #[error("node {node} cannot come back: port {port} is in use")]
+    #[error("node {node} cannot restart: port {port} is in use")]
     PortTaken {
         /// The node.
         node: i32,
@@ -97,7 +97,7 @@ pub enum Error {
         ports: Vec<u16>,
     },
     /// Another program starts the same cluster at this moment.
-    #[error("another kcli dev start is at work in {}", dir.display())]
+    #[error("another `kcli dev start` is running in {}", dir.display())]
     Locked {
         /// The cluster's folder.
         dir: PathBuf,

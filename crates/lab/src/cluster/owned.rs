@@ -361,14 +361,14 @@ impl Cluster {
                 Ok(Ok(None)) => return Ok(()),
                 Ok(Ok(Some(difference))) => difference,
                 Ok(Err(error)) => error.to_string(),
-                Err(_elapsed) => "no answer".to_owned(),
+                Err(_elapsed) => "no response".to_owned(),
             };
             // A node that was killed has no exit code.
             let mut nodes = self.nodes.iter_mut();
             let by_itself = |status: &ExitStatus| status.code().is_some();
             let ended = nodes.find_map(|(id, own)| Some((*id, own.ended().filter(by_itself)?)));
             if let Some((id, status)) = ended {
-                bail!("node {id} ended: {status}\n{}", self.tails());
+                bail!("node {id} exited: {status}\n{}", self.tails());
             }
             if Instant::now() >= deadline {
                 bail!("after {at_most:?}: {difference}\n{}", self.tails());
@@ -420,7 +420,11 @@ impl OwnNode {
     }
 
     fn start(&mut self) -> Result<u32> {
-        ensure!(!self.is_running(), "node {} runs already", self.node.id);
+        ensure!(
+            !self.is_running(),
+            "node {} is already running",
+            self.node.id
+        );
         let child = self.node.start(&self.target, |_command| {})?;
         Ok(self.child.insert(child).id())
     }

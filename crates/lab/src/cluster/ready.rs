@@ -38,7 +38,7 @@ pub(super) async fn out_of_sync(admin: &Admin, topics: &[&str]) -> Result<Option
         for partition in &topic.partitions {
             let (index, isr) = (partition.index, &partition.isr);
             if !partition.has_leader() || isr.len() < partition.replicas.len() {
-                return Ok(Some(format!("{name}-{index} has in sync only {isr:?}")));
+                return Ok(Some(format!("the ISR of {name}-{index} is only {isr:?}")));
             }
         }
     }

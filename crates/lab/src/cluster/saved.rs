@@ -83,7 +83,7 @@ impl SavedCluster {
         let parsed = serde_json::from_slice(&bytes);
         let mut cluster: Self = parsed.map_err(|error| Error::file(&path, error))?;
         if cluster.version != VERSION {
-            let why = format!("version {} is not known here", cluster.version);
+            let why = format!("unsupported format version {}", cluster.version);
             return Err(Error::file(path, why));
         }
         cluster.dir = dir.to_owned();
@@ -361,7 +361,7 @@ mod tests {
         assert_eq!(found.bootstrap(), "127.0.0.1:9092");
         assert_eq!(found.node(1).expect("there").life(), Life::Gone);
         let refused = found.node(7).expect_err("not there");
-        assert_eq!(refused.to_string(), "there is no node 7; there are 1");
+        assert_eq!(refused.to_string(), "there is no node 7; the nodes are 1");
     }
 
     #[tokio::test]
@@ -386,7 +386,7 @@ mod tests {
         let dir = dir.path().join("dev");
         let first = SavedCluster::lock(&dir).expect("no other process starts the cluster");
         let refused = SavedCluster::lock(&dir).expect_err("refused").to_string();
-        assert!(refused.starts_with("another kcli dev start is at work in"));
+        assert!(refused.starts_with("another `kcli dev start` is running in"));
         drop(first);
         // A process that another test is starting right now holds a copy of the lock's descriptor until its `exec`.
         let mut again = std::iter::repeat_with(|| SavedCluster::lock(&dir))

@@ -137,7 +137,7 @@ impl fmt::Display for What {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Struck { node, how } => write!(f, "node {node} {how}"),
-            Self::Restored { node } => write!(f, "node {node} brought back"),
+            Self::Restored { node } => write!(f, "node {node} restored"),
             Self::FirstError { text } => write!(f, "first error: {text}"),
             Self::LastAck { partition } => {
                 write!(
@@ -146,7 +146,10 @@ impl fmt::Display for What {
                 )
             }
             Self::FirstAck { partition } => {
-                write!(f, "first acknowledgement after it (partition {partition})")
+                write!(
+                    f,
+                    "first acknowledgement after the gap (partition {partition})"
+                )
             }
             Self::Fenced { node } => write!(f, "broker {node} is fenced"),
             Self::Unfenced { node } => write!(f, "broker {node} is back"),
@@ -170,13 +173,13 @@ impl fmt::Display for What {
             ),
             Self::Isr { partition, isr } => {
                 let isr: Vec<_> = isr.iter().map(ToString::to_string).collect();
-                write!(f, "partition {partition}: in sync {}", isr.join(","))
+                write!(f, "partition {partition}: ISR {}", isr.join(","))
             }
             Self::Whole => f.write_str("all replicas in sync again"),
             Self::Controller { node, epoch } => {
                 write!(f, "controller {node} is active (epoch {epoch})")
             }
-            Self::Reader { text } => write!(f, "the reader: {text}"),
+            Self::Reader { text } => write!(f, "consumer: {text}"),
         }
     }
 }

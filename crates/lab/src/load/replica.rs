@@ -88,7 +88,9 @@ impl ReplicaReader<'_> {
             .responses
             .into_iter()
             .flat_map(|topic| topic.partitions);
-        partitions.next().context("an answer without the partition")
+        partitions
+            .next()
+            .context("the response does not contain the partition")
     }
 }
 

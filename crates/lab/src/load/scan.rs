@@ -34,7 +34,8 @@ pub async fn scan(admin: &Admin, spec: &LoadSpec, recorder: &Recorder) -> Result
             let (records, reached) = reader.read(from, to).await?;
             ensure!(
                 reached >= to,
-                "{key} from broker {replica} stays at {reached}, the end is {to}"
+                "reading {key} from broker {replica} is stuck at offset {reached}; the end offset \
+                 is {to}"
             );
             let what = What::Scan {
                 tp: spec.tp(partition.index),
@@ -60,7 +61,7 @@ pub(super) async fn bounds(admin: &Admin, key: &TopicPartition) -> Result<(i64, 
         let mut answer = admin
             .list_offsets(&asked, IsolationLevel::ReadUncommitted)
             .await?;
-        found[at] = answer.remove(key).context("no answer")??.offset;
+        found[at] = answer.remove(key).context("no response")??.offset;
     }
     Ok((found[0], found[1]))
 }

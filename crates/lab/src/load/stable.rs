@@ -50,8 +50,8 @@ pub async fn settle(
         let settled = Txn::Settled {
             tp: key.to_string().into(),
             replica: partition.leader,
-            last_stable_offset: *stable.get(&key).context("no answer")?,
-            high_watermark: *ends.get(&key).context("no answer")?,
+            last_stable_offset: *stable.get(&key).context("no response")?,
+            high_watermark: *ends.get(&key).context("no response")?,
         };
         recorder.record(0, What::Txn(settled));
     }

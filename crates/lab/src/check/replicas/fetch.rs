@@ -76,7 +76,7 @@ impl Replica {
                     "batch at offset {from} of {}-{}",
                     self.topic, self.partition
                 ),
-                reason: format!("{} bytes that are no whole batch", bytes.len()),
+                reason: format!("{} bytes that are not a complete batch", bytes.len()),
             });
         }
         Ok(batches)
@@ -119,8 +119,8 @@ impl Replica {
         Error::check(response.error_code, None, what)?;
         let topic = response.responses.into_iter().next();
         let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
-        let partition =
-            partition.ok_or_else(|| malformed("nothing of the partition".to_owned()))?;
+        let partition = partition
+            .ok_or_else(|| malformed("the response does not contain the partition".to_owned()))?;
         Error::check(partition.error_code, None, what)?;
         Ok(partition)
     }

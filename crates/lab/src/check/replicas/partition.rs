@@ -159,7 +159,7 @@ async fn positions(
         let asked = partition.replicas.iter().map(|id| async move {
             let found = match brokers.iter().find(|broker| broker.id == *id) {
                 Some(broker) => broker.replica(which).await,
-                None => Err(Trouble::new("it is not in the cluster now")),
+                None => Err(Trouble::new("the broker is not in the cluster now")),
             };
             (*id, found)
         });
@@ -182,7 +182,10 @@ async fn positions(
             for source in &sources {
                 if source.position.high_watermark < committed {
                     let at = source.position.high_watermark;
-                    let why = format!("it is behind: at {at} of {committed}; compared up to there");
+                    let why = format!(
+                        "the replica is behind, at offset {at} of {committed}; compared up to \
+                         that offset"
+                    );
                     audited.missing.push((source.broker, why));
                 }
             }
@@ -250,12 +253,14 @@ impl OtherStart {
             "another replica"
         };
         let why = match (is_explained, self.is_later()) {
-            (false, _) => "what it lacks is not due for retention",
-            (true, true) => "each replica deletes by itself what is due for retention",
-            (true, false) => "it has not deleted yet what the leader has",
+            (false, _) => "the missing records are not due for deletion by retention",
+            (true, true) => "each replica applies retention independently",
+            (true, false) => "it has not yet deleted records that the leader has deleted",
         };
         let from = start.max(expected);
-        format!("it begins at {start}, {whose} at {expected}; compared from {from} on: {why}")
+        format!(
+            "its log starts at {start}, {whose} at {expected}; compared from offset {from}: {why}"
+        )
     }
 }
 
@@ -359,7 +364,7 @@ async fn pinpoint(sources: &[Source], span: Span) -> Result<Option<Difference>, 
     let why = || {
         (
             sources.first().map_or(-1, |it| it.broker),
-            Trouble::new("it changed meanwhile"),
+            Trouble::new("the replica changed during the audit"),
         )
     };
     found.map(Some).ok_or_else(why)
@@ -406,7 +411,8 @@ mod tests {
         assert_eq!(found.len(), 1);
         assert!(found[0].is_later());
         let text = found[0].explanation(false);
-        let begin = "it begins at 4096, another replica at 0; compared from 4096 on: what it lacks is not due";
+        let begin = "its log starts at 4096, another replica at 0; compared from offset 4096: \
+                     the missing records are not due";
         assert!(text.starts_with(begin), "{text}");
     }
 }

@@ -124,7 +124,9 @@ impl Broker {
         if let Some(service) = &self.service {
             match service.positions(&[which.id()], SERVICE_PATIENCE).await {
                 Ok(replicas) => {
-                    let replica = replicas.first().ok_or_else(|| Trouble::new("no answer"))?;
+                    let replica = replicas
+                        .first()
+                        .ok_or_else(|| Trouble::new("no response"))?;
                     return match replica.state {
                         ReplicaState::Leader | ReplicaState::Follower => Ok(Source {
                             broker: self.id,
@@ -134,11 +136,17 @@ impl Broker {
                             },
                             way: Way::Service(service.clone(), which.id()),
                         }),
-                        ReplicaState::Absent => Err(Trouble::new("it has no replica (yet)")),
-                        ReplicaState::Offline => Err(Trouble::new("its disk has failed")),
+                        ReplicaState::Absent => Err(Trouble::new(
+                            "the broker has no replica of the partition (yet)",
+                        )),
+                        ReplicaState::Offline => {
+                            Err(Trouble::new("the replica's log directory is offline"))
+                        }
                     };
                 }
-                Err(error) => tracing::debug!(broker = self.id, %error, "no audit service"),
+                Err(error) => {
+                    tracing::debug!(broker = self.id, %error, "the audit service is unavailable")
+                }
             }
         }
         let replica = Replica {
@@ -168,7 +176,7 @@ impl Broker {
         match found.remove(&key) {
             Some(found) => Ok(found?.offset),
             None => Err(Trouble::new(
-                "the leader does not tell where the log begins",
+                "the leader did not report the log start offset",
             )),
         }
     }

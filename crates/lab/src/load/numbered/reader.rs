@@ -63,8 +63,8 @@ pub struct Reader {
 pub enum Unread {
     /// The log begins later than the records.
     #[error(
-        "partition {partition} now begins at offset {first}, the drill at {start}: records were deleted meanwhile, so \
-         nothing can be proved"
+        "partition {partition} now starts at offset {first}, but the drill started at {start}: \
+         records were deleted in the meantime, so nothing can be proved"
     )]
     Deleted {
         /// The partition.
@@ -75,7 +75,7 @@ pub enum Unread {
         start: Offset,
     },
     /// Nothing comes any more.
-    #[error("the records cannot be read back: nothing has come for {} s", STALLED.as_secs())]
+    #[error("the records cannot be read back: none was received for {} s", STALLED.as_secs())]
     Stalled {
         /// The last error.
         why: Option<String>,
