@@ -29,7 +29,7 @@ pub(crate) async fn of_copies(pair: &Pair) -> Result<BTreeSet<Acl>> {
     if listing.unknown_count > 0 {
         let (alias, count) = (&pair.source.alias, listing.unknown_count);
         return Err(Error::State(format!(
-            "{alias} has {count} rules of an unknown kind, so none is copied"
+            "{alias} has {count} ACLs of an unknown kind, so no ACLs are copied"
         )));
     }
     let listed = topics::list(pair).await?;
@@ -81,7 +81,8 @@ pub(crate) async fn create(side: &Side, wanted: &BTreeSet<Acl>) -> Result<usize>
     }
     let Some(existing) = list(side).await? else {
         return Err(Error::State(format!(
-            "{} has no authorizer, so every user may read the copies; set authorizer.class.name there",
+            "{} has no authorizer, so every user can read the mirrored topics; set \
+             authorizer.class.name there",
             side.alias
         )));
     };

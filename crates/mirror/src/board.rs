@@ -238,8 +238,8 @@ impl Board {
             let stuck = tracks.iter();
             let mut stuck = stuck.filter_map(|(key, it)| Some((key, it.lasting_trouble()?)));
             stuck.next().map(|(first, why)| match stuck.count() {
-                0 => format!("{first} stands still: {why}"),
-                more => format!("{first} and {more} more partitions stand still: {why}"),
+                0 => format!("{first} is stalled: {why}"),
+                more => format!("{first} and {more} more partitions are stalled: {why}"),
             })
         };
         self.tell_of(COPYING, trouble);
@@ -255,7 +255,7 @@ impl Board {
         let Some(error) = trouble else {
             let has_recovered = self.failures.lock().remove(subject).is_some();
             if has_recovered {
-                self.tell(format!("{subject}: works again"));
+                self.tell(format!("{subject}: recovered"));
             }
             return;
         };

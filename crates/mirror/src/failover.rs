@@ -103,7 +103,10 @@ fn is_down(error: &Error, source_alias: &str) -> bool {
 }
 
 fn has_members(side: &Side) -> Error {
-    Error::State(format!("it has members in {}; stop them first", side.alias))
+    Error::State(format!(
+        "the group has active members in {}; stop them first",
+        side.alias
+    ))
 }
 
 /// Translates what the groups have committed by now. Also returns why groups may be missing from the result.

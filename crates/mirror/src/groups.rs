@@ -237,7 +237,7 @@ pub(crate) async fn commit(
         let end = ends.get(&checkpoint.partition).cloned().transpose()?;
         if end.is_some_and(|end| end < wanted) {
             return Err(Error::State(format!(
-                "{}: {} ends before offset {wanted}; it was created again, or has lost records",
+                "{}: {} ends before offset {wanted}; it was recreated, or has lost records",
                 side.alias, checkpoint.partition
             )));
         }

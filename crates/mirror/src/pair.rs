@@ -90,7 +90,12 @@ impl Side {
         let one = async |spec| {
             let asked = std::slice::from_ref(partition);
             let mut found = self.offsets(asked, spec, isolation_level).await?;
-            let unanswered = || Error::State(format!("{}: no offset of {partition}", self.alias));
+            let unanswered = || {
+                Error::State(format!(
+                    "{}: no offset was returned for {partition}",
+                    self.alias
+                ))
+            };
             found.remove(partition).ok_or_else(unanswered)?
         };
         Ok(one(OffsetSpec::Earliest).await?..one(OffsetSpec::Latest).await?)

@@ -354,8 +354,8 @@ pub(crate) fn missing_permissions(binary: &Path) {
     clusters.await_obstacles(tenant, &["add --without-acls"]);
     let tenant = format!("{tenant} --without-acls --leave-open");
     let remarks = [
-        "quotas stay behind",
-        "only the groups and topics that it may describe",
+        "quotas are not migrated",
+        "only the groups and topics that it can describe",
     ];
     assert_has(&clusters.plan(&tenant).ok().stderr, &remarks);
     clusters.cut_over(&tenant).ok();

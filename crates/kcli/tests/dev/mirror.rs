@@ -211,7 +211,7 @@ pub(crate) fn a_mirror_copies_each_record_once_under_kills_and_a_group_reads_eac
     a.kcli("dev kill 1").ok();
     let moved = b.kcli("mirror failover mm2 --all-groups -o json").ok();
     assert!(
-        moved.stderr.contains("the last checkpoints count"),
+        moved.stderr.contains("the latest checkpoints are used"),
         "{}",
         moved.stderr
     );

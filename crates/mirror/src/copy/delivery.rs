@@ -73,7 +73,7 @@ impl Delivery {
         match stored {
             Some(stored) if self.parcel.is_stored_as(&stored)? => Ok(at),
             _ => Err(Error::State(format!(
-                "{}: {partition} has other records at offset {at} than were sent",
+                "{}: the records of {partition} at offset {at} differ from those that were sent",
                 side.alias
             ))),
         }

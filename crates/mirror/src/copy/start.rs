@@ -108,7 +108,10 @@ impl Start {
             resumed.writer = family.beginning_at(there.end);
         }
         if resumed.anchor == Anchor::ORIGIN && !here.is_empty() && !there.is_empty() {
-            self.warn("its copy is not empty, but does not continue the source; all records are appended to it");
+            self.warn(
+                "the target partition is not empty and does not match the source; all records are \
+                 appended to it",
+            );
         }
         let has_skipped = resumed.anchor.upstream < here.start;
         if has_skipped && resumed.anchor.upstream > 0 {
@@ -182,14 +185,14 @@ impl Start {
         let is_same_target = is_same_topic(&target.topic, position.target_id.as_ref());
         if is_same_target == Some(false) {
             return begin_again(
-                "its copy was recreated, and is filled again",
+                "the target partition was recreated, and is copied again",
                 Anchor::ORIGIN,
             );
         }
         if is_same_source == Some(false) {
             let downstream = position.anchor().map_or(0, |anchor| anchor.downstream);
             return begin_again(
-                "it was recreated; its records follow the old ones",
+                "the source partition was recreated; its records are appended after the old ones",
                 Anchor::new(0, downstream.min(target_end)),
             );
         }
@@ -198,7 +201,8 @@ impl Start {
             Some(anchor) if anchor.downstream <= target_end => from(anchor),
             Some(_) => {
                 self.warn(&format!(
-                    "its copy has lost the offsets from {target_end} on; they are copied again"
+                    "the target partition has lost the offsets from {target_end} on; they are \
+                     copied again"
                 ));
                 leader_epoch = -1;
                 from(last_confirmed(logs, &anchors).await?)
@@ -220,7 +224,8 @@ impl Start {
             let newest = anchors.newest();
             if newest.is_some_and(|place| end < place.upstream && place.downstream <= downstream) {
                 self.warn(&format!(
-                    "the source has lost its records from offset {end} on; their copies stay"
+                    "the source has lost its records from offset {end} on; they remain in the \
+                     target"
                 ));
             }
             known = from(Anchor::new(end, downstream));
@@ -230,8 +235,8 @@ impl Start {
         let copied_end = known.copied_end;
         if !is_proven && lacks_last_record(logs, &known).await? {
             let why = format!(
-                "its copy lacks the last record before offset {copied_end}, so one of the topics was \
-                 recreated or truncated; the logs are compared from their start"
+                "the target partition lacks the last record before offset {copied_end}, so one of \
+                 the topics was recreated or truncated; the logs are compared from their start"
             );
             return begin_again(&why, Anchor::ORIGIN);
         }

@@ -72,7 +72,7 @@ impl Work {
             .and_then(Result::err)
             .map(|error| format!(": {error}"));
         Error::State(format!(
-            "a task of the mirror has ended{}",
+            "a mirror task has ended{}",
             why.unwrap_or_default()
         ))
     }

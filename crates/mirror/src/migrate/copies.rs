@@ -81,7 +81,8 @@ impl CopyReconciler {
         // A broker that has just started may list no topics at all, so one response is no ground for a deletion.
         if let Some(name) = deleted.iter().find(|name| !self.deletable.contains(name)) {
             return Err(Error::State(format!(
-                "the source has stopped listing {name}; run the cut-over again, which names the copies that it deletes"
+                "the source no longer lists {name}; run the cut-over again to see which target \
+                 topics it will delete"
             )));
         }
         delete(pair, &deleted).await?;
@@ -217,7 +218,8 @@ impl CopyReconciler {
                     Some(first) if first <= copy_start => {}
                     Some(first) if is_trimmable => {
                         if has_foreign_records(pair, &partition, 0..first).await? {
-                            let why = format!("the copy of {partition} begins with other records");
+                            let why =
+                                format!("the copy of {partition} begins with different records");
                             differences.insert(name.clone(), why);
                         } else {
                             cuts.push((partition, first));
@@ -226,12 +228,15 @@ impl CopyReconciler {
                     // The comparison finds the keys that were deleted with these records.
                     Some(_) if source_start > 0 => {}
                     Some(_) => {
-                        let why = format!("the copy of {partition} has records of a former topic");
+                        let why = format!(
+                            "the copy of {partition} has records of an earlier topic with that \
+                             name"
+                        );
                         differences.insert(name.clone(), why);
                     }
                     None => {
                         let why = format!(
-                            "the first record of {partition} is not in its place in the copy"
+                            "the first record of {partition} is at the wrong offset in the copy"
                         );
                         differences.insert(name.clone(), why);
                     }

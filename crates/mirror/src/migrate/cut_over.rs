@@ -216,7 +216,7 @@ impl CutOverRun<'_> {
             sleep(CLOSING_TAKES).await;
             idle = self.wait_until_idle(Duration::ZERO).await;
         }
-        board.tell("the topics of the source are closed for records".to_owned());
+        board.tell("the source topics are closed to writes".to_owned());
         Ok(idle)
     }
 
@@ -244,7 +244,8 @@ impl CutOverRun<'_> {
         }
         match migration.record_moved(&names, true).await {
             Err(error) if acl_count > 0 && access::is_denied(&error) => self.board.warn(format!(
-                "everything has moved, but the copied ACLs keep this principal from recording that: {error}"
+                "the migration is complete, but the copied ACLs do not allow this principal to \
+                 record that: {error}"
             )),
             recorded => recorded?,
         }
@@ -316,7 +317,7 @@ impl CutOverRun<'_> {
                 }
                 if snapshot.open_transaction().is_some() {
                     let admitted = gate::admit_markers(pair, &snapshot.listed).await;
-                    board.on_outcome("letting a transaction end", admitted);
+                    board.on_outcome("allowing an open transaction to end", admitted);
                 }
                 let (is_quiet, left_count) =
                     (since.elapsed() >= quiet_for, snapshot.left_count(board));
@@ -334,7 +335,7 @@ impl CutOverRun<'_> {
                 } else if let Some(partition) = snapshot.open_transaction() {
                     Progress::Waiting(format!("a transaction in {partition} to end"))
                 } else if !is_quiet {
-                    Progress::Waiting("the source to stay quiet".to_owned())
+                    Progress::Waiting("the source to stay idle".to_owned())
                 } else {
                     return IdleSource { snapshot, groups };
                 });

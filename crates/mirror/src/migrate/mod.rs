@@ -144,7 +144,7 @@ impl Migration {
             let ledger = MigrationLedger::claim(&self.pair).await?;
             let (moved, lost) = self.moved(&ledger).await?;
             if let Some(topic) = moved.first() {
-                return Err(Error::State(format!("{topic} has moved already")));
+                return Err(Error::State(format!("{topic} has already been migrated")));
             }
             self.record_moved(&lost, false).await?;
             for empty in ledger.recreating.values() {
@@ -172,7 +172,7 @@ impl Migration {
             tokio::select! {
                 moved = moving => moved,
                 lost = seated => Err(lost.err().unwrap_or_else(|| {
-                    Error::State(format!("this process has lost its place in group {}", own.group))
+                    Error::State(format!("this process is no longer in group {}", own.group))
                 })),
             }
         };
@@ -225,7 +225,7 @@ impl Migration {
                 }
                 Ok(())
             };
-            board.on_outcome("topic settings", tended.await);
+            board.on_outcome("topic configs", tended.await);
         }
     }
 

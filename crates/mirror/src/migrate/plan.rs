@@ -77,7 +77,8 @@ impl Migration {
         let (moved, lost) = self.moved(&ledger).await?;
         if let [first, more @ ..] = &moved[..] {
             plan.obstacles.push(format!(
-                "the cut-over of {first} and {} more topics is done; leave them out, or `kcli migrate reopen` takes it back",
+                "the cut-over of {first} and {} more topics is done; exclude them, or undo it \
+                 with `kcli migrate reopen`",
                 more.len()
             ));
         }
@@ -104,7 +105,10 @@ impl Migration {
         if closes_source {
             let errors = gate::rehearse(&pair.source, &topics::source_names(&listed)).await;
             let obstacles = errors.iter().map(|error| {
-                format!("a topic cannot be closed: {error}; allow ALTER_CONFIGS on it, or add --leave-open")
+                format!(
+                    "a topic cannot be closed to writes: {error}; allow ALTER_CONFIGS on it, or \
+                     add --leave-open"
+                )
             });
             plan.cut_over_obstacles.extend(obstacles);
         }
@@ -244,12 +248,13 @@ impl Migration {
                 .collect();
             if !left.is_empty() {
                 plan.remarks
-                    .push(format!("{name} moves without {}", left.join(", ")));
+                    .push(format!("{name} is migrated without {}", left.join(", ")));
             }
             let validates = |key: &&str| configs::value(&settings.source, key) == Some("true");
             if !has_schemas && configs::VALIDATION.iter().any(validates) {
                 plan.remarks.push(format!(
-                    "{name} validates schemas, and the target has none; it rejects new records until {SCHEMAS_TOPIC} has moved too"
+                    "{name} validates schemas, and the target has none; it rejects new records \
+                     until {SCHEMAS_TOPIC} is migrated too"
                 ));
             }
             plan.remarks
@@ -334,7 +339,8 @@ impl Migration {
         }
         if access::lacks_on_cluster(source, Operation::Describe).await? {
             plan.remarks.push(
-                "the principal may not describe the source cluster, so only the groups and topics that it may describe move"
+                "the principal is not authorized to describe the source cluster, so only the \
+                 groups and topics that it can describe are migrated"
                     .to_owned(),
             );
         }
@@ -372,7 +378,8 @@ impl Migration {
             .filter(|group| !rules.groups.has(&group.group_id));
         if let count @ 1.. = staying.count() {
             plan.remarks.push(format!(
-                "groups that stay, and whose offsets in these topics cannot follow later: {count}"
+                "groups that are not migrated, and whose offsets in these topics cannot be \
+                 migrated later: {count}"
             ));
         }
         let of_type = |wanted| {
@@ -383,11 +390,11 @@ impl Migration {
         };
         if let count @ 1.. = of_type(GroupType::Share) {
             plan.remarks
-                .push(format!("share groups stay behind: {count}"));
+                .push(format!("share groups are not migrated: {count}"));
         }
         if let count @ 1.. = of_type(GroupType::Streams) {
             plan.remarks.push(format!(
-                "groups of Kafka Streams that need group.protocol=classic from now on: {count}"
+                "Kafka Streams groups that need group.protocol=classic from now on: {count}"
             ));
         }
         Ok(())
@@ -395,7 +402,7 @@ impl Migration {
 
     async fn check_acls(&self, plan: &mut Plan) -> Result<()> {
         if !self.copies_acls {
-            plan.remarks.push("ACLs stay behind".to_owned());
+            plan.remarks.push("ACLs are not migrated".to_owned());
             return Ok(());
         }
         let (pair, target) = (&self.pair, &self.pair.target);
@@ -443,14 +450,15 @@ impl Migration {
 
     async fn check_quotas(&self, plan: &mut Plan) -> Result<()> {
         let Some(listing) = access::source_quotas(&self.pair).await? else {
-            let remark = "quotas stay behind: the principal needs DESCRIBE_CONFIGS on the source cluster to read them";
+            let remark = "quotas are not migrated: the principal needs DESCRIBE_CONFIGS on \
+                          the source cluster to read them";
             plan.remarks.push(remark.to_owned());
             return Ok(());
         };
         plan.quota_count = listing.quotas.iter().count();
         if let count @ 1.. = listing.unknown_count {
             plan.remarks
-                .push(format!("quotas of unknown kinds stay behind: {count}"));
+                .push(format!("quotas of unknown kinds are not migrated: {count}"));
         }
         match access::copy_quotas(&self.pair.target, &listing, true).await {
             Ok(0) => {}
@@ -482,7 +490,7 @@ impl Migration {
         if !missing.is_empty() {
             let names = missing.join(", ");
             plan.remarks.push(format!(
-                "passwords cannot be read; run `kcli user create` for: {names}"
+                "SCRAM credentials cannot be copied; run `kcli user create` for: {names}"
             ));
         }
     }

@@ -117,7 +117,7 @@ impl FinalSettings {
         if !replaced.is_empty() {
             let list = replaced.join(", ");
             remarks.push(format!(
-                "{topic}: the source's settings replace the target's {list}"
+                "{topic}: the source's configs replace the target's {list}"
             ));
         }
         if !kept.is_empty() {
@@ -229,7 +229,7 @@ pub(super) async fn take_over(pair: &Pair, board: &Board, listed: &[Listed]) -> 
         if !refused_keys.is_empty() {
             let keys = refused_keys.join(", ");
             board.warn(format!(
-                "{topic} moves without {keys}: the target rejects the values"
+                "{topic} is migrated without {keys}: the target rejects the values"
             ));
         }
         alter(pair, &topic, &Vec::from_iter(changes), false).await

@@ -86,8 +86,8 @@ fn check(alias: &str, flow: &Flow) -> Result<Arc<str>, String> {
         Err(EMPTY.to_owned())
     } else if !is_fit_for_topics(alias) || alias.contains(separator) {
         Err(format!(
-            "`{alias}` becomes part of the names of topics; use letters, digits, - and _, and not the separator \
-             `{separator}`"
+            "`{alias}` becomes part of topic names; use letters, digits, - and _, and not the \
+             separator `{separator}`"
         ))
     } else {
         Ok(alias.into())

@@ -81,7 +81,7 @@ fn aliases(text: &str) -> Result<Vec<String>, String> {
     for alias in config::items(text).filter(|alias| !alias.is_empty()) {
         if !is_fit_for_topics(alias) {
             return Err(format!(
-                "`{alias}` becomes part of the names of topics; use letters, digits, - and _"
+                "`{alias}` becomes part of topic names; use letters, digits, - and _"
             ));
         }
         if !aliases.iter().any(|known| known == alias) {
@@ -196,11 +196,15 @@ fn naming(keys: &Scope<'_>, aliases: [&str; 2]) -> Result<Naming, Wrong> {
     })?;
     let separator = separator.unwrap_or_else(|| ".".to_owned());
     if !is_fit_for_topics(&separator) {
-        return Err(Wrong::new(SEPARATOR, "names of topics allow . - and _"));
+        return Err(Wrong::new(
+            SEPARATOR,
+            "topic names allow only letters, digits, ., - and _",
+        ));
     }
     if let Some(alias) = aliases.iter().find(|alias| alias.contains(&separator)) {
         let reason = format!(
-            "`{alias}` contains the separator `{separator}`, so copies would be copied back for ever"
+            "`{alias}` contains the separator `{separator}`, so topics would be mirrored in an \
+             endless loop"
         );
         return Err(Wrong::new("clusters", reason));
     }
@@ -235,7 +239,7 @@ fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong
         Address::parse_list(text).map_err(|error| error.to_string())
     })?;
     let key = format!("{alias}.bootstrap.servers");
-    let missing = || Wrong::new(&key, "is missing; write host:port, with commas between");
+    let missing = || Wrong::new(&key, "is missing; give a comma-separated list of host:port");
     let mut settings = client::Settings::new(bootstrap.ok_or_else(missing)?);
     settings.client = Config {
         client_id: flow_name.to_owned(),
@@ -271,7 +275,8 @@ fn notes(reader: &Reader<'_>, aliases: &[String], flows: &[Flow]) -> Result<Vec<
         let is_of_flow = flow.is_some_and(|(from, to)| is_known(from) && is_known(to));
         if (flow.is_some() && !is_of_flow) || is_known(key) {
             let reason = format!(
-                "no flow between two of `clusters = {}`; write {}->{}.KEY, without blanks",
+                "does not name a flow between two of `clusters = {}`; write {}->{}.KEY, without \
+                 spaces",
                 aliases.join(", "),
                 aliases[0],
                 aliases[1]
@@ -297,7 +302,7 @@ fn notes(reader: &Reader<'_>, aliases: &[String], flows: &[Flow]) -> Result<Vec<
         }
         notes.extend(match meant {
             _ if key.starts_with("config.providers") => None,
-            Some(meant) => Some(format!("{key} has no effect; is {meant} meant?")),
+            Some(meant) => Some(format!("{key} has no effect; did you mean {meant}?")),
             None => Some(format!("{key} has no effect")),
         });
     }

@@ -64,7 +64,8 @@ impl Settings {
         match properties.iter().find(|(_, value)| has_placeholder(value)) {
             Some((key, _)) => Err(Wrong::new(
                 key,
-                "a placeholder in it stands for nothing; correct it, or what config.providers says",
+                "a placeholder in the value cannot be resolved; correct it, or check \
+                 config.providers",
             )),
             None => Self::read(properties),
         }

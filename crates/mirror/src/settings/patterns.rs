@@ -29,7 +29,7 @@ impl Patterns {
             let text = error.to_string();
             let reason = text.lines().last().unwrap_or_default();
             let reason = reason.trim_start_matches("error: ");
-            format!("no regular expression: {reason}; all names are `.*`")
+            format!("invalid regular expression: {reason}; use `.*` to match all names")
         })
     }
 

@@ -131,7 +131,7 @@ impl Scope<'_> {
     pub(super) fn factor(&self, name: &str) -> Result<Option<i16>, Wrong> {
         self.get(name, |text| {
             let factor = text.parse().ok().filter(|it| *it == -1 || *it > 0);
-            factor.ok_or_else(|| format!("`{text}` is no number of replicas"))
+            factor.ok_or_else(|| format!("`{text}` is not a valid replication factor"))
         })
     }
 
@@ -144,7 +144,7 @@ impl Scope<'_> {
         let is_on = self.switch(&format!("{name}.enabled"), is_on)?;
         let given = self.get(&format!("{name}.interval.seconds"), |text| {
             let number = text.parse::<i64>();
-            number.map_err(|_no_number| format!("`{text}` is no number of seconds"))
+            number.map_err(|_no_number| format!("`{text}` is not a valid number of seconds"))
         })?;
         let seconds = u64::try_from(given.unwrap_or(seconds)).ok();
         let seconds = seconds.filter(|_| is_on).map(|it| it.clamp(1, SECONDS_MAX));

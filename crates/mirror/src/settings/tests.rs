@@ -29,7 +29,7 @@ fn the_keys_of_a_flow_count_before_those_of_all() {
     assert_eq!(back.rules.emit_heartbeats, Some(Duration::from_secs(1)));
     assert!(there.target.security.is_encrypted() && !there.source.security.is_encrypted());
     let notes = [
-        "A->B.topic has no effect; is A->B.topics meant?",
+        "A->B.topic has no effect; did you mean A->B.topics?",
         "tasks.max has no effect",
     ];
     assert_eq!(settings.notes, notes);
@@ -46,10 +46,10 @@ fn a_wrong_file_is_refused_with_the_key_and_the_cause() {
             "A->B.enabled=yes",
             "A->B.enabled: `yes` is neither false nor true",
         ),
-        ("a->b.enabled=true", "a->b.enabled: no flow between"),
-        ("A -> B.enabled=true", "A: no flow between"),
+        ("a->b.enabled=true", "a->b.enabled: does not name a flow"),
+        ("A -> B.enabled=true", "A: does not name a flow"),
         ("A->B.topics=t # only this", "A->B.topics: "),
-        ("A->B.topics=*", "A->B.topics: no regular expression"),
+        ("A->B.topics=*", "A->B.topics: invalid regular expression"),
         (
             "replication.policy.class=com.example.Own",
             "replication.policy.class: Java classes",

@@ -106,6 +106,9 @@ pub(super) fn refusal(key: &str, properties: &Properties, flows: &[Flow]) -> Opt
     let in_effect = properties.get(&format!("{cluster}.{name}"));
     let in_effect = in_effect.or_else(|| properties.get(name)).map(str::trim);
     (is_of_connection && in_effect != Some(value)).then(|| {
-        format!("all flows reach a cluster in the same way; write {cluster}.{name} instead")
+        format!(
+            "connection settings apply to a cluster, not to one flow; write {cluster}.{name} \
+             instead"
+        )
     })
 }

@@ -147,7 +147,7 @@ pub(crate) async fn describe(
     let of = |name: &String| match described.remove(name) {
         Some(entries) => entries.map_err(side.blame()),
         None => Err(Error::State(format!(
-            "{}: no settings of {name}",
+            "{}: no configs were returned for {name}",
             side.alias
         ))),
     };
