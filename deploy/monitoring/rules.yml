@@ -32,7 +32,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "No controller is active: no partition gets another leader."
+      summary: "There is no active controller, so no partition leaders can be elected."
       runbook_url: "docs/monitoring.md#raudalnoactivecontroller"
   - alert: RaudalSeveralActiveControllers
     expr: "sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job=~\"raudal.*\"}) > 1"
@@ -40,7 +40,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $value }} controllers say that they are active."
+      summary: "{{ $value }} controllers report that they are the active controller."
       runbook_url: "docs/monitoring.md#raudalseveralactivecontrollers"
   - alert: RaudalQuorumWithoutMargin
     expr: "max by (job) (raudal_quorum_margin{job=~\"raudal.*\"} == 0 and raudal_quorum_voters_alive{job=~\"raudal.*\"} < raudal_quorum_voters{job=~\"raudal.*\"})"
@@ -48,7 +48,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "If one more controller fails, the quorum stops deciding."
+      summary: "If one more controller fails, the quorum loses its majority."
       runbook_url: "docs/monitoring.md#raudalquorumwithoutmargin"
   - alert: RaudalControllerElectionsFrequent
     expr: "max by (job) (changes(kafka_server_raftmetrics_current_epoch{job=~\"raudal.*\"}[15m])) > 4"
@@ -56,7 +56,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "The controllers keep electing a leader."
+      summary: "The controller quorum is electing leaders frequently."
       runbook_url: "docs/monitoring.md#raudalcontrollerelectionsfrequent"
   - alert: RaudalPartitionsOffline
     expr: "sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job=~\"raudal.*\"}) > 0"
@@ -64,7 +64,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $value }} partitions have no leader."
+      summary: "{{ $value }} partitions are offline: they have no leader."
       runbook_url: "docs/monitoring.md#raudalpartitionsoffline"
   - alert: RaudalPartitionsUnderMinIsr
     expr: "sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job=~\"raudal.*\"}) > 0"
@@ -72,7 +72,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $value }} partitions refuse writes with acks=all."
+      summary: "{{ $value }} partitions are under min ISR and reject writes with acks=all."
       runbook_url: "docs/monitoring.md#raudalpartitionsunderminisr"
   - alert: RaudalPartitionsUnderReplicated
     expr: "sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job=~\"raudal.*\"}) > 0"
@@ -80,7 +80,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $value }} partitions have a replica that is not in sync."
+      summary: "{{ $value }} partitions are under-replicated."
       runbook_url: "docs/monitoring.md#raudalpartitionsunderreplicated"
   - alert: RaudalPartitionsAtMinIsr
     expr: "sum by (job, topic) (kafka_cluster_partition_atminisr{job=~\"raudal.*\"} * kafka_cluster_partition_underreplicated{job=~\"raudal.*\"}) > 0"
@@ -88,7 +88,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $value }} partitions of {{ $labels.topic }} refuse writes if they lose another replica."
+      summary: "{{ $value }} partitions of {{ $labels.topic }} are at min ISR: one more failure blocks writes with acks=all."
       runbook_url: "docs/monitoring.md#raudalpartitionsatminisr"
   - alert: RaudalUncleanElection
     expr: "sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total{job=~\"raudal.*\"}[15m])) > 0"
@@ -96,7 +96,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "A replica that may lack acknowledged records was elected."
+      summary: "An unclean leader election may have lost acknowledged records."
       runbook_url: "docs/monitoring.md#raudaluncleanelection"
   - alert: RaudalIsrFlapping
     expr: "changes(kafka_server_replicamanager_isrshrinks_total{job=~\"raudal.*\"}[15m]) > 5"
@@ -112,7 +112,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "Partitions keep changing their leaders."
+      summary: "Partition leader elections are frequent."
       runbook_url: "docs/monitoring.md#raudalleaderelectionsfrequent"
   - alert: RaudalOffsetsTopicTooFewReplicas
     expr: "min by (job) (kafka_topic_partition_replicas{job=~\"raudal.*\",topic=\"__consumer_offsets\"}) < clamp_max(max by (job) (kafka_brokers{job=~\"raudal.*\"}), 3)"
@@ -120,7 +120,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "__consumer_offsets has {{ $value }} replicas, although there are brokers for more."
+      summary: "__consumer_offsets has replication factor {{ $value }}, although there are enough brokers for more replicas."
       runbook_url: "docs/monitoring.md#raudaloffsetstopictoofewreplicas"
   - alert: RaudalLogDirOffline
     expr: "raudal_log_dir_offline{job=~\"raudal.*\"} == 1"
@@ -128,7 +128,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.dir }} on {{ $labels.instance }} has failed."
+      summary: "Log directory {{ $labels.dir }} on {{ $labels.instance }} is offline."
       runbook_url: "docs/monitoring.md#raudallogdiroffline"
   - alert: RaudalDiskFull
     expr: "raudal_disk_full{job=~\"raudal.*\"} == 1"
@@ -136,7 +136,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.instance }} has no room for records."
+      summary: "A disk of {{ $labels.instance }} is full and accepts no more records."
       runbook_url: "docs/monitoring.md#raudaldiskfull"
   - alert: RaudalDiskLow
     expr: "raudal_log_dir_free_bytes{job=~\"raudal.*\"} / raudal_log_dir_size_bytes{job=~\"raudal.*\"} < 0.15"
@@ -152,7 +152,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "At this rate {{ $labels.dir }} on {{ $labels.instance }} is full within 6 hours."
+      summary: "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours."
       runbook_url: "docs/monitoring.md#raudaldiskfillingup"
   - alert: RaudalRequestsSlow
     expr: "histogram_quantile(0.99, rate(raudal_request_duration_seconds_bucket{job=~\"raudal.*\",api=~\"Produce|Fetch\"}[5m])) > 0.5"
@@ -160,7 +160,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "One in a hundred {{ $labels.api }} requests on {{ $labels.instance }} takes over {{ $value | humanizeDuration }}."
+      summary: "The p99 latency of {{ $labels.api }} requests on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
       runbook_url: "docs/monitoring.md#raudalrequestsslow"
   - alert: RaudalRequestErrors
     expr: "sum by (job, instance, request) (rate(kafka_network_requestmetrics_errors_total{job=~\"raudal.*\",request=~\"Produce|Fetch\",error!=\"NONE\"}[5m])) / sum by (job, instance, request) (rate(kafka_network_requestmetrics_errors_total{job=~\"raudal.*\"}[5m])) > 0.05"
@@ -176,7 +176,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "The threads of {{ $labels.instance }} are idle for only {{ $value | humanizePercentage }} of the time."
+      summary: "The request threads of {{ $labels.instance }} are idle for only {{ $value | humanizePercentage }} of the time."
       runbook_url: "docs/monitoring.md#raudalthreadsbusy"
   - alert: RaudalFilesRunningOut
     expr: "process_open_fds{job=~\"raudal.*\"} / process_max_fds{job=~\"raudal.*\"} > 0.8"
@@ -192,7 +192,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "Group {{ $labels.consumergroup }} has members, and falls further behind."
+      summary: "The lag of consumer group {{ $labels.consumergroup }} is growing, although it has members."
       runbook_url: "docs/monitoring.md#raudalgrouplaggrowing"
   - alert: RaudalGroupWithoutMembers
     expr: "sum by (job, consumergroup) (kafka_consumergroup_lag_sum{job=~\"raudal.*\"}) > 0 and max by (job, consumergroup) (kafka_consumergroup_members{job=~\"raudal.*\"}) == 0 and max by (job, consumergroup) (max_over_time(kafka_consumergroup_members{job=~\"raudal.*\"}[6h])) > 0"
@@ -200,7 +200,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "Group {{ $labels.consumergroup }} has lost its members, and {{ $value }} records wait for it."
+      summary: "Consumer group {{ $labels.consumergroup }} has lost its members and has a lag of {{ $value }} records."
       runbook_url: "docs/monitoring.md#raudalgroupwithoutmembers"
   - alert: RaudalTransactionHanging
     expr: "kafka_server_replicamanager_partitionswithlatetransactionscount{job=~\"raudal.*\"} > 0"
@@ -208,7 +208,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: "A transaction has outlived every timeout in {{ $value }} partitions of {{ $labels.instance }}."
+      summary: "{{ $value }} partitions on {{ $labels.instance }} have a hanging transaction."
       runbook_url: "docs/monitoring.md#raudaltransactionhanging"
   - alert: RaudalTopicSilent
     expr: "sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{job=~\"raudal.*\",topic!~\"|__.*\"}[10m])) == 0 and sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{job=~\"raudal.*\"}[1h])) > 0.1"
@@ -216,7 +216,7 @@ groups:
     labels:
       severity: info
     annotations:
-      summary: "Topic {{ $labels.topic }} gets no records any more."
+      summary: "Topic {{ $labels.topic }} has stopped receiving records."
       runbook_url: "docs/monitoring.md#raudaltopicsilent"
   - alert: RaudalMirrorNotRunning
     expr: "max by (job, flow) (raudal_mirror_active{job=~\"raudal.*\"}) == 0"

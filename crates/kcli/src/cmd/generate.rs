@@ -121,7 +121,8 @@ fn completions(shell: ShellName, is_static: bool, mut tree: clap::Command) -> Re
     } else {
         let shells = Shells::builtins();
         let completer = shells.completer(shell.name());
-        let completer = completer.ok_or_else(|| Failure::failed("no completion for this shell"))?;
+        let completer = completer
+            .ok_or_else(|| Failure::failed("completions are not available for this shell"))?;
         completer.write_registration("COMPLETE", "kcli", "kcli", "kcli", &mut script)?;
         if matches!(shell, ShellName::Zsh) {
             script.extend_from_slice(ZSH_FIRST_TAB);

@@ -59,80 +59,80 @@ alerts! {
     // Without `up`, a cluster whose controllers are all down would have no series to compare.
     NoActiveController critical "1m"
         "count by (job) (up{@}) unless sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{@}) > 0"
-        "No controller is active: no partition gets another leader.";
+        "There is no active controller, so no partition leaders can be elected.";
     SeveralActiveControllers critical "1m"
         "sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{@}) > 1"
-        "{{ $value }} controllers say that they are active.";
+        "{{ $value }} controllers report that they are the active controller.";
     QuorumWithoutMargin warning "5m"
         "max by (job) (raudal_quorum_margin{@} == 0 and raudal_quorum_voters_alive{@} < raudal_quorum_voters{@})"
-        "If one more controller fails, the quorum stops deciding.";
+        "If one more controller fails, the quorum loses its majority.";
     // Counts scrapes with a change, here and below: one failover changes a counter by thousands of partitions at once.
     ControllerElectionsFrequent warning "0m"
         "max by (job) (changes(kafka_server_raftmetrics_current_epoch{@}[15m])) > 4"
-        "The controllers keep electing a leader.";
+        "The controller quorum is electing leaders frequently.";
     PartitionsOffline critical "1m"
         "sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{@}) > 0"
-        "{{ $value }} partitions have no leader.";
+        "{{ $value }} partitions are offline: they have no leader.";
     PartitionsUnderMinIsr critical "1m"
         "sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{@}) > 0"
-        "{{ $value }} partitions refuse writes with acks=all.";
+        "{{ $value }} partitions are under min ISR and reject writes with acks=all.";
     PartitionsUnderReplicated warning "5m"
         "sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{@}) > 0"
-        "{{ $value }} partitions have a replica that is not in sync.";
+        "{{ $value }} partitions are under-replicated.";
     // A partition with one replica is always at its minimum.
     PartitionsAtMinIsr warning "15m"
         "sum by (job, topic) (kafka_cluster_partition_atminisr{@} * kafka_cluster_partition_underreplicated{@}) > 0"
-        "{{ $value }} partitions of {{ $labels.topic }} refuse writes if they lose another replica.";
+        "{{ $value }} partitions of {{ $labels.topic }} are at min ISR: one more failure blocks writes with acks=all.";
     UncleanElection critical "0m"
         "sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total{@}[15m])) > 0"
-        "A replica that may lack acknowledged records was elected.";
+        "An unclean leader election may have lost acknowledged records.";
     IsrFlapping warning "0m"
         "changes(kafka_server_replicamanager_isrshrinks_total{@}[15m]) > 5"
         "Replicas keep leaving the ISR of partitions that {{ $labels.instance }} leads.";
     LeaderElectionsFrequent warning "0m"
         "sum by (job) (changes(raudal_leader_elections_total{@}[30m])) > 15"
-        "Partitions keep changing their leaders.";
+        "Partition leader elections are frequent.";
     OffsetsTopicTooFewReplicas warning "30m"
         "min by (job) (kafka_topic_partition_replicas{@,topic=\"__consumer_offsets\"}) < clamp_max(max by (job) (kafka_brokers{@}), 3)"
-        "__consumer_offsets has {{ $value }} replicas, although there are brokers for more.";
+        "__consumer_offsets has replication factor {{ $value }}, although there are enough brokers for more replicas.";
     LogDirOffline critical "0m"
         "raudal_log_dir_offline{@} == 1"
-        "{{ $labels.dir }} on {{ $labels.instance }} has failed.";
+        "Log directory {{ $labels.dir }} on {{ $labels.instance }} is offline.";
     DiskFull critical "0m"
         "raudal_disk_full{@} == 1"
-        "{{ $labels.instance }} has no room for records.";
+        "A disk of {{ $labels.instance }} is full and accepts no more records.";
     DiskLow warning "5m"
         "raudal_log_dir_free_bytes{@} / raudal_log_dir_size_bytes{@} < 0.15"
         "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.";
     DiskFillingUp warning "30m"
         "predict_linear(raudal_log_dir_free_bytes{@}[1h], 6 * 3600) < 0"
-        "At this rate {{ $labels.dir }} on {{ $labels.instance }} is full within 6 hours.";
+        "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours.";
     RequestsSlow warning "10m"
         "histogram_quantile(0.99, rate(raudal_request_duration_seconds_bucket{@,api=~\"Produce|Fetch\"}[5m])) > 0.5"
-        "One in a hundred {{ $labels.api }} requests on {{ $labels.instance }} takes over {{ $value | humanizeDuration }}.";
+        "The p99 latency of {{ $labels.api }} requests on {{ $labels.instance }} is {{ $value | humanizeDuration }}.";
     RequestErrors warning "10m"
         "sum by (job, instance, request) (rate(kafka_network_requestmetrics_errors_total{@,request=~\"Produce|Fetch\",error!=\"NONE\"}[5m])) / sum by (job, instance, request) (rate(kafka_network_requestmetrics_errors_total{@}[5m])) > 0.05"
         "{{ $value | humanizePercentage }} of the {{ $labels.request }} requests on {{ $labels.instance }} fail.";
     ThreadsBusy warning "10m"
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{@} < 0.2"
-        "The threads of {{ $labels.instance }} are idle for only {{ $value | humanizePercentage }} of the time.";
+        "The request threads of {{ $labels.instance }} are idle for only {{ $value | humanizePercentage }} of the time.";
     FilesRunningOut warning "5m"
         "process_open_fds{@} / process_max_fds{@} > 0.8"
         "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.";
     // The sum comes first, because the series move to another instance with the group's coordinator.
     GroupLagGrowing warning "15m"
         "deriv(sum by (job, consumergroup) (kafka_consumergroup_lag_sum{@})[10m:1m]) > 0 and max by (job, consumergroup) (raudal_consumergroup_lag_seconds{@}) > 60 and max by (job, consumergroup) (kafka_consumergroup_members{@}) > 0"
-        "Group {{ $labels.consumergroup }} has members, and falls further behind.";
+        "The lag of consumer group {{ $labels.consumergroup }} is growing, although it has members.";
     // Consumers that assign partitions to themselves commit without ever being members.
     GroupWithoutMembers warning "15m"
         "sum by (job, consumergroup) (kafka_consumergroup_lag_sum{@}) > 0 and max by (job, consumergroup) (kafka_consumergroup_members{@}) == 0 and max by (job, consumergroup) (max_over_time(kafka_consumergroup_members{@}[6h])) > 0"
-        "Group {{ $labels.consumergroup }} has lost its members, and {{ $value }} records wait for it.";
+        "Consumer group {{ $labels.consumergroup }} has lost its members and has a lag of {{ $value }} records.";
     TransactionHanging warning "1m"
         "kafka_server_replicamanager_partitionswithlatetransactionscount{@} > 0"
-        "A transaction has outlived every timeout in {{ $value }} partitions of {{ $labels.instance }}.";
+        "{{ $value }} partitions on {{ $labels.instance }} have a hanging transaction.";
     TopicSilent info "5m"
         "sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@,topic!~\"|__.*\"}[10m])) == 0 and sum by (job, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@}[1h])) > 0.1"
-        "Topic {{ $labels.topic }} gets no records any more.";
+        "Topic {{ $labels.topic }} has stopped receiving records.";
     MirrorNotRunning critical "5m"
         "max by (job, flow) (raudal_mirror_active{@}) == 0"
         "No broker runs the mirror flow {{ $labels.flow }}.";

@@ -114,7 +114,7 @@ const OVERVIEW_ROWS: &[&[Panel]] = &[
         FENCED,
         ACTIVE,
         OFFLINE,
-        Stat("Below min ISR", "none", Zero, "sum(kafka_server_replicamanager_underminisrpartitioncount{@})"),
+        Stat("Under min ISR", "none", Zero, "sum(kafka_server_replicamanager_underminisrpartitioncount{@})"),
         Stat("Under-replicated", "none", Zero, "sum(kafka_server_replicamanager_underreplicatedpartitions{@})"),
     ],
     &[
@@ -123,11 +123,11 @@ const OVERVIEW_ROWS: &[&[Panel]] = &[
         Stat("Consumer groups", "none", Any, "sum(raudal_consumergroups{@})"),
         Stat("Connections", "none", Any, "sum(kafka_server_socket_server_metrics_connection_count{@})"),
         Stat("Stored", "bytes", Any, "sum(raudal_log_bytes{@})"),
-        Stat("Free on the fullest disk", "percentunit", Any, "min(raudal_log_dir_free_bytes{@} / raudal_log_dir_size_bytes{@})"),
+        Stat("Free space on the fullest disk", "percentunit", Any, "min(raudal_log_dir_free_bytes{@} / raudal_log_dir_size_bytes{@})"),
     ],
     &[
         RECORDS,
-        Lines("Bytes a second", "Bps", &[
+        Lines("Bytes per second", "Bps", &[
             (r#"sum(rate(kafka_server_brokertopicmetrics_bytesin_total{@,topic=""}[$__rate_interval]))"#, "written"),
             (r#"sum(rate(kafka_server_brokertopicmetrics_bytesout_total{@,topic=""}[$__rate_interval]))"#, "read"),
             ("sum(rate(kafka_server_brokertopicmetrics_replicationbytesout_total{@}[$__rate_interval]))", "replicated"),
@@ -137,7 +137,7 @@ const OVERVIEW_ROWS: &[&[Panel]] = &[
     &[
         TROUBLE,
         LEADERS,
-        Lines("Groups that are furthest behind", "s", &[
+        Lines("Consumer groups with the most lag", "s", &[
             ("topk(10, max by (consumergroup) (raudal_consumergroup_lag_seconds{@}))", "{{consumergroup}}"),
         ]),
     ],
@@ -146,34 +146,34 @@ const OVERVIEW_ROWS: &[&[Panel]] = &[
 #[rustfmt::skip] // One query, one line.
 const BROKER_ROWS: &[&[Panel]] = &[
     &[
-        Lines("Processors used", "short", &[
+        Lines("CPU cores used", "short", &[
             (r#"rate(process_cpu_seconds_total{@,instance=~"$node"}[$__rate_interval])"#, "{{instance}}"),
         ]),
         Lines("Memory", "bytes", &[
             (r#"process_resident_memory_bytes{@,instance=~"$node"}"#, "{{instance}}"),
         ]),
-        Lines("Idle time of the threads for clients", "percentunit", &[
+        Lines("Request thread idle time", "percentunit", &[
             (r#"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{@,instance=~"$node"}"#, "{{instance}}"),
         ]),
     ],
     &[
-        Lines("Requests a second", "reqps", &[
+        Lines("Requests per second", "reqps", &[
             (r#"sum by (api) (rate(raudal_request_duration_seconds_count{@,instance=~"$node"}[$__rate_interval]))"#, "{{api}}"),
         ]),
-        Lines("Time of Produce", "s", &[
+        Lines("Produce latency", "s", &[
             (r#"histogram_quantile(0.99, sum by (le, instance) (rate(raudal_request_duration_seconds_bucket{@,instance=~"$node",api="Produce"}[$__rate_interval])))"#, "{{instance}} 99 %"),
             (r#"histogram_quantile(0.5, sum by (le, instance) (rate(raudal_request_duration_seconds_bucket{@,instance=~"$node",api="Produce"}[$__rate_interval])))"#, "{{instance}} median"),
         ]),
-        Lines("Time of Fetch, without its wait for records", "s", &[
+        Lines("Fetch latency, excluding the wait for records", "s", &[
             (r#"histogram_quantile(0.99, sum by (le, instance) (rate(raudal_request_duration_seconds_bucket{@,instance=~"$node",api="Fetch"}[$__rate_interval])))"#, "{{instance}} 99 %"),
             (r#"histogram_quantile(0.5, sum by (le, instance) (rate(raudal_request_duration_seconds_bucket{@,instance=~"$node",api="Fetch"}[$__rate_interval])))"#, "{{instance}} median"),
         ]),
     ],
     &[
-        Lines("Errors a second", "reqps", &[
+        Lines("Errors per second", "reqps", &[
             (r#"sum by (request, error) (rate(kafka_network_requestmetrics_errors_total{@,instance=~"$node",error!="NONE",request!="FetchConsumer"}[$__rate_interval]))"#, "{{request}} {{error}}"),
         ]),
-        Lines("Bytes a second", "Bps", &[
+        Lines("Bytes per second", "Bps", &[
             (r#"sum by (instance) (rate(kafka_server_brokertopicmetrics_bytesin_total{@,instance=~"$node",topic=""}[$__rate_interval]))"#, "{{instance}} written"),
             (r#"sum by (instance) (rate(kafka_server_brokertopicmetrics_bytesout_total{@,instance=~"$node",topic=""}[$__rate_interval]))"#, "{{instance}} read"),
         ]),
@@ -183,7 +183,7 @@ const BROKER_ROWS: &[&[Panel]] = &[
         ]),
     ],
     &[
-        Lines("Lag of followers", "s", &[
+        Lines("Follower lag", "s", &[
             (r#"max by (follower) (raudal_replication_lag_seconds{@,instance=~"$node"})"#, "broker {{follower}}"),
         ]),
         Lines("Memory budgets used", "percentunit", &[
@@ -199,29 +199,29 @@ const BROKER_ROWS: &[&[Panel]] = &[
 const TOPICS_ROWS: &[&[Panel]] = &[
     &[
         Stat("Partitions", "none", Any, r#"sum(kafka_topic_partitions{@,topic=~"$topic"})"#),
-        Stat("Stored, with all replicas", "bytes", Any, r#"sum(kafka_log_log_size{@,topic=~"$topic"})"#),
+        Stat("Size, including all replicas", "bytes", Any, r#"sum(kafka_log_log_size{@,topic=~"$topic"})"#),
         Stat("Under-replicated", "none", Zero, r#"sum(kafka_cluster_partition_underreplicated{@,topic=~"$topic"})"#),
         Stat("Not led by the preferred replica", "none", Any, r#"sum(1 - kafka_topic_partition_leader_is_preferred{@,topic=~"$topic"})"#),
     ],
     &[
-        Lines("Records written a second", "short", &[
+        Lines("Records in per second", "short", &[
             (r#"topk(20, sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{@,topic=~"$topic"}[$__rate_interval])))"#, "{{topic}}"),
         ]),
-        Lines("Bytes written a second", "Bps", &[
+        Lines("Bytes in per second", "Bps", &[
             (r#"topk(20, sum by (topic) (rate(kafka_server_brokertopicmetrics_bytesin_total{@,topic=~"$topic"}[$__rate_interval])))"#, "{{topic}}"),
         ]),
-        Lines("Bytes read a second", "Bps", &[
+        Lines("Bytes out per second", "Bps", &[
             (r#"topk(20, sum by (topic) (rate(kafka_server_brokertopicmetrics_bytesout_total{@,topic=~"$topic"}[$__rate_interval])))"#, "{{topic}}"),
         ]),
     ],
     &[
-        Lines("Stored, with all replicas", "bytes", &[
+        Lines("Size, including all replicas", "bytes", &[
             (r#"topk(20, sum by (topic) (kafka_log_log_size{@,topic=~"$topic"}))"#, "{{topic}}"),
         ]),
-        Lines("Busiest partitions, records a second", "short", &[
+        Lines("Busiest partitions, records per second", "short", &[
             (r#"topk(20, max by (topic, partition) (deriv(kafka_topic_partition_current_offset{@,topic=~"$topic"}[$__rate_interval])))"#, "{{topic}}-{{partition}}"),
         ]),
-        Lines("Fewest replicas in sync", "none", &[
+        Lines("Smallest ISR", "none", &[
             (r#"bottomk(20, min by (topic) (kafka_topic_partition_in_sync_replica{@,topic=~"$topic"}))"#, "{{topic}}"),
         ]),
     ],
@@ -229,11 +229,11 @@ const TOPICS_ROWS: &[&[Panel]] = &[
         Lines("Largest partitions", "bytes", &[
             (r#"topk(20, max by (topic, partition) (kafka_log_log_size{@,topic=~"$topic"}))"#, "{{topic}}-{{partition}}"),
         ]),
-        Lines("Failures a second", "short", &[
+        Lines("Failed requests per second", "short", &[
             (r#"sum(rate(kafka_server_brokertopicmetrics_failedproducerequests_total{@,topic=~"$topic"}[$__rate_interval]))"#, "appends"),
             (r#"sum(rate(kafka_server_brokertopicmetrics_failedfetchrequests_total{@,topic=~"$topic"}[$__rate_interval]))"#, "reads"),
         ]),
-        Lines("Bytes refused as too large", "Bps", &[
+        Lines("Bytes rejected as too large", "Bps", &[
             (r#"sum(rate(kafka_server_brokertopicmetrics_bytesrejected_total{@,topic=~"$topic"}[$__rate_interval]))"#, "refused"),
         ]),
     ],
@@ -245,15 +245,15 @@ const GROUPS_ROWS: &[&[Panel]] = &[
         Lines("Lag in records", "short", &[
             (r#"topk(20, sum by (consumergroup) (kafka_consumergroup_lag_sum{@,consumergroup=~"$group"}))"#, "{{consumergroup}}"),
         ]),
-        Lines("Age of the oldest record that waits", "s", &[
+        Lines("Age of the oldest unconsumed record", "s", &[
             (r#"topk(20, max by (consumergroup) (raudal_consumergroup_lag_seconds{@,consumergroup=~"$group"}))"#, "{{consumergroup}}"),
         ]),
-        Lines("Time to read the lag at the present rate", "s", &[
+        Lines("Time to catch up at the current rate", "s", &[
             (r#"topk(20, sum by (consumergroup) (kafka_consumergroup_lag_sum{@,consumergroup=~"$group"}) / (sum by (consumergroup) (deriv(kafka_consumergroup_current_offset_sum{@,consumergroup=~"$group"}[$__rate_interval])) > 0))"#, "{{consumergroup}}"),
         ]),
     ],
     &[
-        Lines("Records committed a second", "short", &[
+        Lines("Records committed per second", "short", &[
             (r#"topk(20, sum by (consumergroup, topic) (deriv(kafka_consumergroup_current_offset_sum{@,consumergroup=~"$group"}[$__rate_interval])))"#, "{{consumergroup}} {{topic}}"),
         ]),
         Lines("Partitions with the most lag", "short", &[
@@ -267,7 +267,7 @@ const GROUPS_ROWS: &[&[Panel]] = &[
         Lines("All groups by state", "none", &[
             ("sum by (state) (raudal_consumergroups{@})", "{{state}}"),
         ]),
-        Lines("Partitions whose lag is not known", "none", &[
+        Lines("Partitions with unknown lag", "none", &[
             (r#"sum(raudal_consumergroup_lag_unknown_partitions{@,consumergroup=~"$group"})"#, "unknown"),
         ]),
     ],
@@ -281,22 +281,22 @@ const QUORUM_ROWS: &[&[Panel]] = &[
         Stat("Epoch", "none", Any, "max(kafka_server_raftmetrics_current_epoch{@})"),
         Stat("Voters", "none", Any, "max(raudal_quorum_voters{@})"),
         Stat("Voters alive", "none", Any, "max(raudal_quorum_voters_alive{@})"),
-        Stat("Voters that may fail", "none", AboveZero, "max(raudal_quorum_margin{@})"),
+        Stat("Voter failures tolerated", "none", AboveZero, "max(raudal_quorum_margin{@})"),
     ],
     &[
         CONTROLLER,
         Lines("Epoch", "none", &[
             ("kafka_server_raftmetrics_current_epoch{@}", "{{instance}}"),
         ]),
-        Lines("Entries that voters lack", "none", &[
+        Lines("Voter lag in records", "none", &[
             ("max by (voter) (raudal_quorum_voter_lag_entries{@})", "voter {{voter}}"),
         ]),
     ],
     &[
-        Lines("Time to commit a decision, 99th percentile", "s", &[
+        Lines("Metadata commit latency, p99", "s", &[
             ("histogram_quantile(0.99, sum by (le) (rate(raudal_quorum_commit_duration_seconds_bucket{@}[$__rate_interval])))", "commit"),
         ]),
-        Lines("Entries appended a second", "short", &[
+        Lines("Metadata records appended per second", "short", &[
             ("kafka_server_raftmetrics_append_records_rate{@}", "{{instance}}"),
         ]),
         ELECTIONS,
@@ -306,10 +306,10 @@ const QUORUM_ROWS: &[&[Panel]] = &[
 #[rustfmt::skip] // One query, one line.
 const STORAGE_ROWS: &[&[Panel]] = &[
     &[
-        Stat("Failed log directories", "none", Zero, r#"sum(raudal_log_dir_offline{@,instance=~"$node"})"#),
+        Stat("Offline log directories", "none", Zero, r#"sum(raudal_log_dir_offline{@,instance=~"$node"})"#),
         Stat("Brokers with a full disk", "none", Zero, r#"sum(raudal_disk_full{@,instance=~"$node"})"#),
         Stat("Offline replicas", "none", Zero, r#"sum(kafka_server_replicamanager_offlinereplicacount{@,instance=~"$node"})"#),
-        Stat("Longest time to open the logs", "s", Any, r#"max(raudal_recovery_duration_seconds{@,instance=~"$node"})"#),
+        Stat("Longest log recovery time", "s", Any, r#"max(raudal_recovery_duration_seconds{@,instance=~"$node"})"#),
     ],
     &[
         Lines("Free space", "percentunit", &[
@@ -318,19 +318,19 @@ const STORAGE_ROWS: &[&[Panel]] = &[
         Lines("Stored", "bytes", &[
             (r#"raudal_log_bytes{@,instance=~"$node"}"#, "{{instance}}"),
         ]),
-        Lines("Logs that are still to be opened", "none", &[
+        Lines("Logs remaining to recover", "none", &[
             (r#"raudal_recovery_logs{@,instance=~"$node"} - raudal_recovery_logs_done{@,instance=~"$node"}"#, "{{instance}}"),
         ]),
     ],
     &[
-        Lines("Bytes to and from disks", "Bps", &[
+        Lines("Disk reads and writes", "Bps", &[
             (r#"rate(kafka_server_kafkaserver_linux_disk_write_bytes{@,instance=~"$node"}[$__rate_interval])"#, "{{instance}} written"),
             (r#"rate(kafka_server_kafkaserver_linux_disk_read_bytes{@,instance=~"$node"}[$__rate_interval])"#, "{{instance}} read"),
         ]),
-        Lines("Time of fsync, 99th percentile", "s", &[
+        Lines("fsync latency, p99", "s", &[
             (r#"histogram_quantile(0.99, sum by (le, instance) (rate(raudal_fsync_duration_seconds_bucket{@,instance=~"$node"}[$__rate_interval])))"#, "{{instance}}"),
         ]),
-        Lines("Calls of fsync a second", "short", &[
+        Lines("fsync calls per second", "short", &[
             (r#"sum by (instance) (rate(raudal_fsync_duration_seconds_count{@,instance=~"$node"}[$__rate_interval]))"#, "{{instance}}"),
         ]),
     ],
@@ -342,19 +342,19 @@ const CLIENTS_ROWS: &[&[Panel]] = &[
         Lines("Connections", "none", &[
             ("sum by (listener) (kafka_server_socket_server_metrics_connection_count{@})", "{{listener}}"),
         ]),
-        Lines("New connections a second", "short", &[
+        Lines("New connections per second", "short", &[
             ("sum by (listener) (rate(kafka_server_socket_server_metrics_connection_creation_total{@}[$__rate_interval]))", "{{listener}}"),
         ]),
-        Lines("Refusals a second", "short", &[
-            ("sum(rate(kafka_server_socket_server_metrics_failed_authentication_total{@}[$__rate_interval]))", "failed logins"),
+        Lines("Rejections per second", "short", &[
+            ("sum(rate(kafka_server_socket_server_metrics_failed_authentication_total{@}[$__rate_interval]))", "failed authentications"),
             ("sum(rate(raudal_authorization_denied_total{@}[$__rate_interval]))", "denied by ACLs"),
         ]),
     ],
     &[
-        Lines("Responses with a pause for a quota", "reqps", &[
+        Lines("Responses throttled by a quota", "reqps", &[
             ("sum by (api) (rate(raudal_throttled_requests_total{@}[$__rate_interval]))", "{{api}}"),
         ]),
-        Lines("Seconds of pause a second", "short", &[
+        Lines("Throttle time per second", "short", &[
             ("sum by (api) (rate(raudal_throttle_seconds_total{@}[$__rate_interval]))", "{{api}}"),
         ]),
         Lines("Time until certificates expire", "dtdurations", &[
@@ -362,13 +362,13 @@ const CLIENTS_ROWS: &[&[Panel]] = &[
         ]),
     ],
     &[
-        Lines("The chosen gauges of clients", "short", &[
+        Lines("Selected client gauges", "short", &[
             (r#"topk(20, max by (client_id, metric) (raudal_client_value{@,metric=~"$metric"}))"#, "{{client_id}} {{metric}}"),
         ]),
-        Lines("Counters of clients, a second", "short", &[
+        Lines("Client counters per second", "short", &[
             ("topk(20, sum by (client_id, metric) (rate(raudal_client_total{@}[$__rate_interval])))", "{{client_id}} {{metric}}"),
         ]),
-        Lines("Pushes of clients a second", "short", &[
+        Lines("Client telemetry pushes per second", "short", &[
             ("sum(rate(raudal_telemetry_pushes_total{@}[$__rate_interval]))", "read"),
             ("sum(rate(raudal_telemetry_refused_total{@}[$__rate_interval]))", "refused"),
             ("sum(rate(raudal_telemetry_dropped_total{@}[$__rate_interval]))", "values dropped"),
@@ -380,7 +380,7 @@ const CLIENTS_ROWS: &[&[Panel]] = &[
 const FAILOVER_ROWS: &[&[Panel]] = &[
     &[BROKERS, FENCED, ACTIVE, OFFLINE],
     &[
-        Lines("Nodes that answer", "none", &[
+        Lines("Nodes up", "none", &[
             ("up{@}", "{{instance}}"),
         ]),
         LEADERS,
@@ -389,7 +389,7 @@ const FAILOVER_ROWS: &[&[Panel]] = &[
     &[
         RECORDS,
         LATENCY,
-        Lines("Errors of Produce and Fetch a second", "reqps", &[
+        Lines("Produce and Fetch errors per second", "reqps", &[
             (r#"sum by (error) (rate(kafka_network_requestmetrics_errors_total{@,request=~"Produce|Fetch",error!="NONE"}[$__rate_interval]))"#, "{{error}}"),
         ]),
     ],
@@ -399,7 +399,7 @@ const FAILOVER_ROWS: &[&[Panel]] = &[
 // Panels that stand on several dashboards.
 
 #[rustfmt::skip]
-const BROKERS: Panel = Stat("Brokers in service", "none", AboveZero, of_active_controller!("activebrokercount"));
+const BROKERS: Panel = Stat("Active brokers", "none", AboveZero, of_active_controller!("activebrokercount"));
 
 #[rustfmt::skip]
 const FENCED: Panel = Stat("Fenced brokers", "none", Zero, of_active_controller!("fencedbrokercount"));
@@ -408,38 +408,38 @@ const FENCED: Panel = Stat("Fenced brokers", "none", Zero, of_active_controller!
 const ACTIVE: Panel = Stat("Active controllers", "none", One, "sum(kafka_controller_kafkacontroller_activecontrollercount{@})");
 
 #[rustfmt::skip]
-const OFFLINE: Panel = Stat("Without a leader", "none", Zero, of_active_controller!("offlinepartitionscount"));
+const OFFLINE: Panel = Stat("Offline partitions", "none", Zero, of_active_controller!("offlinepartitionscount"));
 
 #[rustfmt::skip]
-const RECORDS: Panel = Lines("Records written a second", "short", &[
+const RECORDS: Panel = Lines("Records in per second", "short", &[
     (r#"sum by (instance) (rate(kafka_server_brokertopicmetrics_messagesin_total{@,topic=""}[$__rate_interval]))"#, "{{instance}}"),
 ]);
 
 #[rustfmt::skip]
-const TROUBLE: Panel = Lines("Partitions in trouble", "none", &[
-    (of_active_controller!("offlinepartitionscount"), "without a leader"),
-    ("sum(kafka_server_replicamanager_underminisrpartitioncount{@})", "below min ISR"),
+const TROUBLE: Panel = Lines("Unhealthy partitions", "none", &[
+    (of_active_controller!("offlinepartitionscount"), "offline"),
+    ("sum(kafka_server_replicamanager_underminisrpartitioncount{@})", "under min ISR"),
     ("sum(kafka_server_replicamanager_underreplicatedpartitions{@})", "under-replicated"),
 ]);
 
 #[rustfmt::skip]
-const LATENCY: Panel = Lines("Time of a request, 99th percentile", "s", &[
+const LATENCY: Panel = Lines("Request latency, p99", "s", &[
     (r#"histogram_quantile(0.99, sum by (le, api) (rate(raudal_request_duration_seconds_bucket{@,api=~"Produce|Fetch"}[$__rate_interval])))"#, "{{api}}"),
 ]);
 
 #[rustfmt::skip]
-const LEADERS: Panel = Lines("Partitions led", "none", &[
+const LEADERS: Panel = Lines("Partition leaders", "none", &[
     ("kafka_server_replicamanager_leadercount{@}", "{{instance}}"),
 ]);
 
 #[rustfmt::skip]
-const ELECTIONS: Panel = Lines("Leaders elected a second", "short", &[
+const ELECTIONS: Panel = Lines("Leader elections per second", "short", &[
     ("sum(rate(raudal_leader_elections_total{@}[$__rate_interval]))", "all"),
     ("sum(rate(kafka_controller_controllerstats_uncleanleaderelections_total{@}[$__rate_interval]))", "unclean"),
 ]);
 
 #[rustfmt::skip]
-const ISR: Panel = Lines("Changes of the ISR a second", "short", &[
+const ISR: Panel = Lines("ISR changes per second", "short", &[
     ("sum(rate(kafka_server_replicamanager_isrshrinks_total{@}[$__rate_interval]))", "shrinks"),
     ("sum(rate(kafka_server_replicamanager_isrexpands_total{@}[$__rate_interval]))", "expands"),
 ]);

@@ -68,7 +68,7 @@ const MARKS: &[[&str; 4]] = &[
         "Leaders elected",
         "orange",
         "sum(increase(raudal_leader_elections_total{@}[$__rate_interval])) > 0",
-        "Partitions have got other leaders",
+        "Partition leaders have changed",
     ],
     [
         "Node started",
