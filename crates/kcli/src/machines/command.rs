@@ -20,7 +20,7 @@ pub(crate) async fn run(words: &[String], patience: Duration) -> Result<String> 
     let shown = words::shown(words);
     let (program, rest) = words
         .split_first()
-        .ok_or_else(|| Failure::usage("no command"))?;
+        .ok_or_else(|| Failure::usage("the command is empty"))?;
     let mut command = Command::new(program);
     command
         .args(rest)
@@ -29,7 +29,10 @@ pub(crate) async fn run(words: &[String], patience: Duration) -> Result<String> 
         .process_group(0);
     let ran = tokio::task::spawn_blocking(move || command.output());
     let output = match tokio::time::timeout(patience, ran).await {
-        Err(_elapsed) => Err(format!("not done within {} s", patience.as_secs())),
+        Err(_elapsed) => Err(format!(
+            "the command did not finish within {} s",
+            patience.as_secs()
+        )),
         Ok(Err(error)) => Err(error.to_string()),
         Ok(Ok(Err(error))) => Err(error.to_string()),
         Ok(Ok(Ok(output))) => Ok(output),

@@ -92,7 +92,7 @@ impl Machines {
     ) -> Result<Self> {
         let is_odd = |host: &str| !host.is_empty() && !words::is_host(host);
         if let Some((id, address)) = nodes.iter().find(|(_, address)| is_odd(&address.host)) {
-            let message = format!("node {id} says that its host is {:?}", address.host);
+            let message = format!("node {id} advertises the invalid host {:?}", address.host);
             return Err(Failure::failed(message).hint("correct its advertised.listeners"));
         }
         // A service name or host with `{id}` says that each node has its own. That overrides what the advertised

@@ -127,7 +127,7 @@ impl<'a> Person<'a> {
             let line = line.expect("text");
             told += &format!("{line}\n");
             match &mut to_paste {
-                _ if line.contains("kcli waits for it") => {
+                _ if line.contains("kcli waits, and") => {
                     to_paste = Some((number_after("node ", &line), String::new()));
                 }
                 Some((_, text)) if line.is_empty() && text.is_empty() => {}

@@ -132,9 +132,7 @@ fn bad_version(binary: &Path) {
     let expected = ["failed", "not touched", "not touched"];
     assert!(results.iter().map(|it| &*it.1).eq(expected), "{results:?}");
     assert!(
-        stopped
-            .stderr
-            .contains("it goes on with: kcli cluster roll"),
+        stopped.stderr.contains("resume with: kcli cluster roll"),
         "{}",
         stopped.stderr
     );
@@ -190,7 +188,7 @@ fn ended_early(binary: &Path) {
     let expected = ["restarted", "not touched", "not touched"];
     assert!(first.iter().map(|it| &*it.1).eq(expected), "{first:?}");
     assert!(
-        ended.stderr.contains("goes on with: kcli cluster roll"),
+        ended.stderr.contains("resume with: kcli cluster roll"),
         "{}",
         ended.stderr
     );

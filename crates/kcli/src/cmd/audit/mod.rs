@@ -99,9 +99,13 @@ fn refuse_compacted(configs: &[ConfigEntry], topic: &str) -> Result {
         .find(|config| config.name == "cleanup.policy");
     let policy = policy.and_then(|config| config.value.as_deref());
     if policy.is_some_and(|policy| policy.contains("compact")) {
-        let message =
-            format!("{topic} is compacted, by each replica in its own time: they may differ");
-        return Err(Failure::usage(message).hint("audit topics with cleanup.policy=delete"));
+        let message = format!(
+            "{topic} is compacted, so its replicas may differ: each replica compacts \
+                 independently"
+        );
+        return Err(
+            Failure::usage(message).hint("only topics with cleanup.policy=delete can be audited")
+        );
     }
     Ok(())
 }

@@ -30,7 +30,7 @@ pub(super) fn print(topic: &str, all: &[Audited], context: &Context) -> Result {
         }
         if let State::Differs(difference) = &it.state {
             note(&format!(
-                "error: {name}: replicas part at offset {}: {}",
+                "error: {name}: replicas diverge at offset {}: {}",
                 difference.offset,
                 difference.fields().join(", ")
             ));

@@ -84,35 +84,40 @@ impl Control {
         let is_ours = found.is_some_and(|cluster| cluster.cluster_id == cluster_id);
         let method = match reach.method {
             Some(Method::Dev) if !is_ours => {
-                let message = "this is not the cluster that `kcli dev start` made";
+                let message = "this is not the cluster that `kcli dev start` created";
                 return Err(Failure::usage(message)
-                    .hint("say where that one is with --dir, or choose another --method"));
+                    .hint("give that cluster's directory with --dir, or choose another --method"));
             }
             Some(method) => method,
             None if is_ours => Method::Dev,
             None => {
-                return Err(Failure::usage("how are the machines reached? say --method")
-                    .hint("ssh and gcloud restart the service there")
-                    .hint("manual works everywhere: kcli says what to do and waits"));
+                return Err(Failure::usage(
+                    "--method is required: it selects how kcli reaches the machines",
+                )
+                .hint("ssh and gcloud restart the service on each machine")
+                .hint(
+                    "manual works everywhere: kcli prints the commands and waits while you \
+                         run them",
+                ));
             }
         };
         let refuse = |message: &str, hint: &str| Err(Failure::usage(message).hint(hint));
         if method == Method::Gcloud && reach.machines.instance.is_none() {
             return refuse(
-                "gcloud needs the names of the machines",
-                "write them with --instance, for example --instance raudal-{id}",
+                "--method gcloud needs the instance names",
+                "give them with --instance, for example --instance raudal-{id}",
             );
         }
         if method == Method::Dev && upgrade.command.is_some() {
             return refuse(
-                "--upgrade is for machines",
-                "the dev cluster gets another server with --raudal FILE",
+                "--upgrade cannot be used with the dev cluster",
+                "upgrade the dev cluster to another binary with --raudal FILE",
             );
         }
         if method != Method::Dev && upgrade.binary.is_some() {
             return refuse(
-                "--raudal is for the cluster of `kcli dev start`",
-                "say how machines are upgraded with --upgrade COMMAND",
+                "--raudal applies only to the cluster of `kcli dev start`",
+                "give the command that upgrades a machine with --upgrade COMMAND",
             );
         }
         let addresses = members
@@ -139,11 +144,13 @@ impl Control {
         });
         if let Some(member) = shared.next().filter(|_| is_far) {
             return Err(Failure::usage(format!(
-                "node {} is not alone on its machine, so its service is not known",
+                "node {} shares its machine with another node, so its service name is unknown",
                 member.id
             ))
             .hint("name the services: --service raudal-{id}")
-            .hint("or the machines, if the addresses mislead: --host k{id}.example.com"));
+            .hint(
+                "or name the hosts, if the nodes only share an address: --host k{id}.example.com",
+            ));
         }
         Ok(control)
     }
@@ -194,7 +201,7 @@ impl Control {
         let state = run(&self.far_words(id, &question), ANSWER_WITHIN).await;
         let state = state.map_err(|failure| {
             let failure = failure.at(&format!("node {id} cannot be restarted from here"));
-            failure.hint("kcli needs ssh without a question, and sudo without a password there")
+            failure.hint("kcli needs non-interactive ssh and passwordless sudo on that machine")
         })?;
         match state.trim() {
             "loaded" => Ok(()),
@@ -202,7 +209,7 @@ impl Control {
                 "node {id}: {} has no service {service} ({state})",
                 self.machines.host(id)
             ))
-            .hint("say what it is called with --service")),
+            .hint("give the service name with --service")),
         }
     }
 
@@ -314,7 +321,7 @@ impl Control {
         let last = run(&self.far_words(id, &question), ANSWER_WITHIN).await;
         match last.unwrap_or_default().trim_end() {
             "" => String::new(),
-            last => format!("; its last lines:\n{last}"),
+            last => format!("; its last log lines:\n{last}"),
         }
     }
 
@@ -372,13 +379,14 @@ impl Control {
     /// Loaded each time, since other commands change its state, too.
     fn dev_cluster(&self) -> Result<SavedCluster> {
         let cluster = self.machines.args().place.load()?;
-        cluster.ok_or_else(|| Failure::failed("the dev cluster was wiped meanwhile"))
+        cluster.ok_or_else(|| Failure::failed("the dev cluster has been wiped in the meantime"))
     }
 
     async fn ask(&self, id: i32, command: &str) -> Result {
         let host = self.machines.host(id);
         let copies = self.upgrade.copies.iter();
-        let copies = copies.map(|file| format!("  (it needs {} there)\n", file.display()));
+        let copies =
+            copies.map(|file| format!("  (first copy {} to that machine)\n", file.display()));
         let what = format!(
             "on node {id} ({host}), run:\n    {command}\n{}",
             copies.collect::<String>()

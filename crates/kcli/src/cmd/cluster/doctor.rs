@@ -36,7 +36,7 @@ pub(crate) async fn run(doctor: &Doctor, context: &Context) -> Result {
         .iter()
         .any(|finding| finding.verdict == Verdict::Bad);
     if table.rows.is_empty() {
-        context.remark(&format!("{} checks, and all is well", findings.len()));
+        context.remark(&format!("all {} checks passed", findings.len()));
     }
     let page = Page::unless_empty(table, &context.output);
     context

@@ -175,7 +175,7 @@ async fn voter(new: &NewMachine, context: &Context) -> Result {
         let is_there = observers.any(|it| it.node_id == id && !it.directory_id.is_zero());
         is_there.then_some(())
     };
-    let what = format!("node {id} does not follow the controllers");
+    let what = format!("node {id} has not started replicating the metadata log");
     wait_for(&admin, new.wait, context, &what, follows).await?;
     let listeners = vec![(name.to_owned(), Address::new(&*new.host, port))];
     add_voter::let_in(&admin, id, listeners).await?;
@@ -193,8 +193,9 @@ async fn disk(new: &NewDisk, context: &Context) -> Result {
     // It stands in a list, in commands and in the service's unit.
     let is_plain = |c: char| c.is_alphanumeric() || "/.-_".contains(c);
     if !folder.starts_with('/') || !folder.chars().all(is_plain) {
-        let message = format!("{:?} is no folder for log.dirs", new.folder);
-        return Err(Failure::usage(message).hint("write it from / on, without blanks or signs"));
+        let message = format!("{:?} is not a valid directory for log.dirs", new.folder);
+        return Err(Failure::usage(message)
+            .hint("use an absolute path without spaces or special characters"));
     }
     let former = value("log.dirs").or_else(|| value("log.dir"));
     let former = former.unwrap_or_else(|| "/var/lib/raudal".to_owned());
@@ -207,7 +208,7 @@ async fn disk(new: &NewDisk, context: &Context) -> Result {
         is_there.then_some(())
     };
     if is_used(&admin).await.is_none() {
-        let host = format!("its folder {folder}");
+        let host = format!("log directory {folder}");
         if advise(new.id, &host, &advice, context) {
             return Ok(());
         }
@@ -215,7 +216,8 @@ async fn disk(new: &NewDisk, context: &Context) -> Result {
         wait_for(&admin, new.wait, context, &what, is_used).await?;
     }
     context.remark(
-        "new replicas go to the disk with the fewest; those that are there stay where they are",
+        "new replicas are placed on the disk with the fewest replicas; existing replicas are not \
+         moved",
     );
     let item = Item::done(new.id.to_string(), "has the disk").with("FOLDER", folder);
     items::finish(context, "NODE", &[item])
@@ -224,8 +226,8 @@ async fn disk(new: &NewDisk, context: &Context) -> Result {
 fn check_host(host: &str) -> Result {
     match is_host(host) {
         true => Ok(()),
-        false => Err(Failure::usage(format!("{host:?} is no name of a host"))
-            .hint("write the name or the address alone, without a port")),
+        false => Err(Failure::usage(format!("{host:?} is not a valid host name"))
+            .hint("give only the host name or address, without a port")),
     }
 }
 
@@ -270,7 +272,8 @@ fn advise(id: i32, place: &str, advice: &str, context: &Context) -> bool {
         return true;
     }
     note(&format!(
-        "for node {id} ({place}), run this on its machine; kcli waits for it, and may be called again:\n\n{advice}\n"
+        "for node {id} ({place}), run this on its machine; kcli waits, and can be run again to \
+         resume:\n\n{advice}\n"
     ));
     false
 }
@@ -290,7 +293,7 @@ async fn wait_for(
         }
         if Instant::now() >= until {
             return Err(Failure::new(Exit::Unhealthy, format!("{what} yet"))
-                .hint("the same command goes on"));
+                .hint("run the same command again to resume"));
         }
         sleep(LOOK_EVERY).await;
     }

@@ -102,7 +102,8 @@ pub(super) fn costs(look: &Look, members: &[Member]) -> Vec<String> {
     if !voters.is_empty() {
         let which = voters.join(" or ");
         costs.push(format!(
-            "while node {which} is away, the controllers have no majority: nothing is decided"
+            "while node {which} is down, the controller quorum has no majority: metadata cannot \
+             change"
         ));
     }
     let is_struck = |partition: &Partition, min: usize| {
@@ -122,13 +123,10 @@ pub(super) fn costs(look: &Look, members: &[Member]) -> Vec<String> {
             closed.push(name());
         }
     }
-    costs.extend(told(
-        &offline,
-        "without a leader while the node of its only replica is away",
-    ));
+    costs.extend(told(&offline, "offline while the only replica is down"));
     costs.extend(told(
         &closed,
-        "closed for acks=all while one of its nodes is away (min.insync.replicas)",
+        "under min.insync.replicas while one replica is down, so writes with acks=all are rejected",
     ));
     costs
 }

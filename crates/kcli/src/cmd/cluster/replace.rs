@@ -98,7 +98,8 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
     if (is_up || !member.is_broker) && (has_vote || !member.is_voter) && failed.is_empty() {
         let is_waiting = quorum.observers.iter().any(|it| it.node_id == id);
         if !(is_waiting && should_vote(&admin, &member, is_up).await) {
-            let message = format!("node {id} is up and has its disks: there is nothing to replace");
+            let message =
+                format!("node {id} is up and its disks are online: there is nothing to replace");
             return Err(Failure::failed(message).hint(
                 "`kcli cluster roll` restarts nodes, `kcli broker decommission` removes them",
             ));
@@ -115,13 +116,16 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
     let advice = match (is_disk && is_up, &model) {
         (true, _) => disk_advice(&failed),
         (false, Ok(model)) => machine_advice(model, &member, former.is_some()),
-        (false, Err(failure)) => format!("its former server.properties ({failure}), and start it"),
+        (false, Err(failure)) => {
+            format!("restore its previous server.properties ({failure}), and start it")
+        }
     };
     let alone = only_there(&look, id);
     if !alone.is_empty() {
         let (first, count) = (&alone[0], alone.len());
         note(&format!(
-            "warning: {count} partitions have no other complete replica, {first} for one: what they had is lost"
+            "warning: {count} partitions, such as {first}, have no other in-sync replica: their \
+             records are lost"
         ));
     }
     if context.is_dry_run {
@@ -130,18 +134,18 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
         return items::finish(context, "NODE", &[item]);
     }
     if !is_up {
-        let question = format!("give up the former disk of node {id}, for an empty one");
+        let question = format!("replace the old disk of node {id} with an empty one");
         let asked = Instant::now();
         context.confirm(&question).await?;
         let was_open = asked.elapsed() >= HEARD_WITHIN;
         if was_open && takes_vote.is_some() && is_heard(&admin, id, context).await? {
-            let message = format!("node {id} has come back with its former disk meanwhile");
+            let message = format!("node {id} has come back with its old disk in the meantime");
             return Err(Failure::failed(message).hint("see `kcli cluster health`"));
         }
     }
     if let Some(directory_id) = takes_vote {
         remove_voter::take(&admin, id, directory_id, context).await?;
-        context.remark(&format!("node {id}: its former disk votes no more"));
+        context.remark(&format!("node {id}: removed the old voter from the quorum"));
     }
     let begun = Instant::now();
     let whole = Whole {
@@ -166,14 +170,15 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
     if votes {
         wait_for_follower(&whole, id, takes_vote, until).await?;
         add_voter::let_in(&admin, id, listeners).await?;
-        context.remark(&format!("node {id}: votes with its new disk"));
+        context.remark(&format!("node {id}: added to the quorum with its new disk"));
         member.is_voter = true;
     }
     whole.wait(&member, false).await?;
     let offline = offline(&whole.look().await?);
     if !offline.is_empty() {
         note(&format!(
-            "lost with the former disk are {}; they begin anew with: kcli partition elect-unclean {}",
+            "partitions lost with the old disk: {}; bring them back online with: kcli partition \
+             elect-unclean {}",
             offline.join(", "),
             offline.join(" ")
         ));
@@ -203,9 +208,10 @@ fn find(id: i32, members: &[Member], quorum: &QuorumDescription) -> Result<Membe
     }
     let ids: Vec<String> = members.iter().map(|it| it.id.to_string()).collect();
     Err(Failure::usage(format!("there is no node {id}"))
-        .hint(format!("nodes are {}", ids.join(", ")))
+        .hint(format!("the nodes are {}", ids.join(", ")))
         .hint(format!(
-            "a new one, or a controller whose vote is gone already: kcli cluster grow voter HOST --id {id}"
+            "to add a new controller, or one that was removed from the quorum: kcli cluster grow \
+             voter HOST --id {id}"
         )))
 }
 
@@ -245,9 +251,11 @@ async fn is_heard(admin: &Admin, id: i32, context: &Context) -> Result<bool> {
             return Ok(false);
         }
         if begun.elapsed() >= NOTICED_WITHIN {
-            let message = format!("the controllers do not hear node {id}, though its broker is up");
+            let message = format!(
+                "node {id} is not fetching from the quorum leader, although its broker is up"
+            );
             return Err(Failure::new(Exit::Unhealthy, message)
-                .hint("it may be overloaded; if it is to be replaced, stop it first"));
+                .hint("it may be overloaded; to replace it, stop it first"));
         }
         sleep(LOOK_EVERY).await;
     }
@@ -341,10 +349,11 @@ async fn start(whole: &Whole<'_>, id: i32, is_up: bool, advice: &str) -> Result 
         }
     }
     if let Some(why) = unready {
-        note(&format!("kcli cannot start it: {why}"));
+        note(&format!("kcli cannot start the node: {why}"));
     }
     note(&format!(
-        "\nrun this on the machine of node {id}; kcli waits for it, and may be called again:\n\n{advice}\n"
+        "\nrun this on the machine of node {id}; kcli waits, and can be run again to \
+         resume:\n\n{advice}\n"
     ));
     Ok(())
 }
@@ -372,7 +381,7 @@ fn go_on(whole: &Whole<'_>, id: i32, until: Instant) -> Result {
     }
     let message = format!("node {id} has not come back yet");
     Err(Failure::new(Exit::Unhealthy, message)
-        .hint("start it on its new machine; the same command goes on"))
+        .hint("start it on its new machine, then run the same command again to resume"))
 }
 
 /// Waits until the node follows the quorum with another disk than the former one.

@@ -57,7 +57,7 @@ pub(super) async fn run(context: &Context) -> Result {
     let admin = context.admin().await?;
     let steps = steps(&admin).await?;
     if steps.is_empty() {
-        context.remark("the cluster is at the highest levels that its brokers support");
+        context.remark("the cluster is at the highest feature levels that its brokers support");
         return items::finish(context, "FEATURE", &[]);
     }
     order(&admin, &steps, true).await.map_err(explain)?;
@@ -74,7 +74,7 @@ pub(super) async fn run(context: &Context) -> Result {
     let levels = levels.collect::<Vec<_>>().join(" and ");
     context
         .confirm(&format!(
-            "switch the cluster to {levels}, from which there is no way back"
+            "upgrade the cluster to {levels}, which cannot be undone"
         ))
         .await?;
     order(&admin, &steps, false).await.map_err(explain)?;
@@ -112,11 +112,13 @@ pub(super) async fn steps(admin: &Admin) -> Result<Vec<Step>> {
 
 async fn supported_by(admin: &Admin, id: i32) -> Result<BrokerVersions> {
     let answer = timeout(ANSWER_WITHIN, admin.api_versions(Some(id))).await;
-    let place = format!("what broker {id} supports");
+    let place = format!("API versions of broker {id}");
     let failure = match answer {
         Ok(Ok(versions)) => return Ok(versions),
         Ok(Err(error)) => Failure::from(error),
-        Err(_elapsed) => Failure::failed(format!("no answer within {} s", ANSWER_WITHIN.as_secs())),
+        Err(_elapsed) => {
+            Failure::failed(format!("no response within {} s", ANSWER_WITHIN.as_secs()))
+        }
     };
     Err(failure.at(&place))
 }
@@ -168,8 +170,9 @@ pub(super) fn is_too_early(error: &Error) -> bool {
 
 fn explain(error: Error) -> Failure {
     let hint = is_too_early(&error).then(|| {
-        "every node has to be upgraded, up and well: `kcli cluster health --wait 5m`; one that is gone for good is \
-         forgotten by `kcli broker decommission` or `kcli quorum remove-voter`"
+        "every node must be upgraded, running and healthy: `kcli cluster health --wait 5m`; \
+         remove a node that is permanently gone with `kcli broker decommission` or `kcli quorum \
+         remove-voter`"
             .to_owned()
     });
     Failure::from(error).hint_if(hint)

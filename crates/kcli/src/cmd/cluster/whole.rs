@@ -48,7 +48,7 @@ impl Whole<'_> {
         let look = timeout(LOOK_MAX, Look::take(self.admin)).await;
         let look = look.map_err(|_elapsed| {
             let message = format!(
-                "the cluster does not answer within {} s",
+                "the cluster did not respond within {} s",
                 LOOK_MAX.as_secs()
             );
             Failure::new(Exit::Unreachable, message)
@@ -73,7 +73,7 @@ impl Whole<'_> {
             if now - asked_at >= CRASH_LOOK_EVERY {
                 if let Some(why) = self.crash(id, &mut progress).await {
                     return Err(Failure::failed(format!(
-                        "node {id} does not come back: {why}"
+                        "node {id} did not come back: {why}"
                     )));
                 }
                 asked_at = Instant::now();
@@ -88,9 +88,12 @@ impl Whole<'_> {
             }
             if now - begun >= self.patience {
                 let seconds = self.patience.as_secs();
-                let message = format!("node {id} is not whole after {seconds} s: {}", missing.what);
+                let message = format!(
+                    "node {id} has not fully recovered after {seconds} s: {}",
+                    missing.what
+                );
                 return Err(Failure::new(Exit::Unhealthy, message)
-                    .hint("--wait TIME allows more, if it only has much to copy"));
+                    .hint("if it is still catching up, allow more time with --wait TIME"));
             }
             if now - told_at >= TELL_EVERY {
                 self.tell(id, &format!("waiting: {}", missing.what));
@@ -114,7 +117,7 @@ impl Whole<'_> {
         let before = *progress.restarts.get_or_insert(process.restarts);
         let why = match process.down {
             Some(why) => why,
-            None if process.restarts >= before + CRASHES => "it crashes again and again".to_owned(),
+            None if process.restarts >= before + CRASHES => "it keeps crashing".to_owned(),
             None => return None,
         };
         Some(why + &self.control.last_lines(id).await)
@@ -164,7 +167,7 @@ impl Whole<'_> {
         if let (true, Some(Ok(quorum))) = (member.is_voter, &look.quorum)
             && progress.listening.silent(quorum, now_ms).contains(&id)
         {
-            return own("the other voters have not heard of it yet".to_owned());
+            return own("it has not fetched from the quorum leader yet".to_owned());
         }
         None
     }

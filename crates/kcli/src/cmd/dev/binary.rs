@@ -26,9 +26,9 @@ pub(crate) fn find(asked: Option<&Path>) -> Result<PathBuf> {
     let mut places = beside.into_iter().chain(of_path);
     let found = places.find(|place| place.is_file());
     found.ok_or_else(|| {
-        Failure::failed("the server's binary, raudal, is neither beside kcli nor on the PATH")
+        Failure::failed("cannot find the server binary, raudal, next to kcli or on the PATH")
             .hint(remedy(own.as_deref()))
-            .hint("--raudal FILE names one that is elsewhere")
+            .hint("give its path with --raudal FILE")
     })
 }
 
@@ -38,7 +38,8 @@ fn remedy(kcli: Option<&Path>) -> &'static str {
     match folders.any(|folder| folder.join("crates/raudal").is_dir()) {
         true => "`make quick` builds it",
         false => {
-            "packages have it with kcli; `cargo install` builds it if `raudal` stands beside `kcli`"
+            "the packages install it with kcli; with `cargo install`, list `raudal` as well as \
+             `kcli`"
         }
     }
 }

@@ -140,7 +140,7 @@ fn with_remedies(
         return Err(Failure::failed(format!(
             "-c {key}: --secure sets this key, and it cannot be changed"
         ))
-        .hint("leave it out; `kcli security init` writes files that you can edit"));
+        .hint("omit it; `kcli security init` writes files that you can edit"));
     }
     let command = |verb: &str, dir: Option<&Path>, arguments: Vec<String>| {
         let mut words = ["kcli", "dev", verb].map(str::to_owned).to_vec();

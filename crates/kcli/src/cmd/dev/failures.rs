@@ -18,10 +18,11 @@ impl From<Error> for Failure {
                 Self::failed(message).hint(format!("start it with `kcli dev restart {node}`"))
             }
             Error::StillUp { node, .. } => Self::new(Exit::Unreachable, message).hint(format!(
-                "wait longer with --timeout, or end it: `kcli dev kill {node}`"
+                "wait longer with --timeout, or kill it: `kcli dev kill {node}`"
             )),
             Error::PortsInUse { .. } => Self::failed(message).hint(
-                "stop the program that uses it, or choose others with --base-port, for example 19092",
+                "stop the program that uses the port, or choose other ports with --base-port, for \
+                 example 19092",
             ),
             Error::Locked { .. } => {
                 Self::failed(message).hint("wait for it, then see `kcli dev status`")

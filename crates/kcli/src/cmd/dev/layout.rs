@@ -29,17 +29,25 @@ pub(super) fn plan(
     dir: &Path,
 ) -> Result<Vec<Node>> {
     let apart = match (brokers, controllers) {
-        (0, _) => return Err(Failure::usage("--brokers 0: at least one is needed")),
+        (0, _) => {
+            return Err(Failure::usage(
+                "--brokers 0: at least one broker is required",
+            ));
+        }
         (_, Some(0)) => {
-            return Err(Failure::usage("--controllers 0: at least one is needed")
-                .hint("leave it out, and the brokers are controllers, too"));
+            return Err(
+                Failure::usage("--controllers 0: at least one controller is required")
+                    .hint("omit --controllers, and the brokers also act as controllers"),
+            );
         }
         (_, Some(apart)) => apart,
         (2, None) => 1,
         (_, None) => 0,
     };
     if brokers.saturating_add(apart) > NODES_MAX {
-        return Err(Failure::usage(format!("at most {NODES_MAX} nodes")));
+        return Err(Failure::usage(format!(
+            "a dev cluster can have at most {NODES_MAX} nodes"
+        )));
     }
     let combined = match controllers {
         Some(_) => 0,
@@ -49,7 +57,11 @@ pub(super) fn plan(
     };
     let port = |above: u16| {
         let port = base_port.checked_add(above);
-        port.ok_or_else(|| Failure::usage(format!("--base-port {base_port}: too high")))
+        port.ok_or_else(|| {
+            Failure::usage(format!(
+                "--base-port {base_port} is too high for the ports of all nodes"
+            ))
+        })
     };
     let node = |id, role, port, controller_port| {
         Node::new(

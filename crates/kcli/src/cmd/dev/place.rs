@@ -32,7 +32,7 @@ impl Place {
         let dir = dir_of(self)?;
         SavedCluster::load(&dir)?.ok_or_else(|| {
             Failure::failed(format!("there is no dev cluster in {}", dir.display()))
-                .hint("`kcli dev start` makes one; --dir names another folder")
+                .hint("create one with `kcli dev start`, or select another directory with --dir")
         })
     }
 }

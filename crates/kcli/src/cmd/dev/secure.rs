@@ -84,7 +84,8 @@ pub(crate) fn login_hint(bootstrap: &[Address]) -> Option<String> {
         .clone()
         .filter(|_| is_at(&cluster, bootstrap))?;
     Some(format!(
-        "the cluster of `kcli dev start --secure` wants a login: export KCLI_COMMAND_CONFIG={}",
+        "the cluster of `kcli dev start --secure` requires authentication: export \
+         KCLI_COMMAND_CONFIG={}",
         admin.display()
     ))
 }

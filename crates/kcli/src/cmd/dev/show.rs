@@ -121,7 +121,7 @@ pub(super) fn how_to_break(cluster: &SavedCluster, dir: Option<&Path>, context: 
     let users = match &cluster.admin {
         Some(admin) => format!(
             "
-  kcli user create alice                     she logs in with a password, and may do nothing yet
+  kcli user create alice                     create a SASL/SCRAM user, without ACLs yet
   kcli acl create alice read,write topic cities
   kafka-topics.sh --command-config {} --bootstrap-server {} --list",
             admin.display(),
@@ -138,12 +138,12 @@ pub(super) fn how_to_break(cluster: &SavedCluster, dir: Option<&Path>, context: 
 use it
   {found}{reach}kcli topic create cities -p 3 -r {replicas}{users}
 break it
-  kcli drill kill --restore{place}           kill a leader under load; was anything lost?
-  kcli dev kill {victim}{place}                     end a node without warning
-  kcli dev pause {victim}{place}                    make it hang; `dev resume {victim}` lets it go on
-  kcli dev restart {victim}{place}                  bring it back
-be done with it
-  kcli dev stop{place}                       stop all, keep the data: `dev start` goes on
+  kcli drill kill --restore{place}           kill a leader under load, and check for loss
+  kcli dev kill {victim}{place}                     kill a node
+  kcli dev pause {victim}{place}                    pause it; `dev resume {victim}` resumes it
+  kcli dev restart {victim}{place}                  restart it
+clean up
+  kcli dev stop{place}                       stop and keep the data; `dev start` resumes
   kcli dev wipe{place}                       delete everything"
     ));
 }

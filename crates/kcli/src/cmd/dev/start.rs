@@ -82,7 +82,9 @@ impl Start {
             // A key of `-c` may be the cause. If it stayed in the files, every later start would fail as well.
             Err(failure) => {
                 cluster.wipe().await?;
-                Err(failure.hint("the new cluster was removed with its logs; check the keys of -c"))
+                Err(failure.hint(
+                    "the new cluster was removed with its logs; check the keys given with -c",
+                ))
             }
         }
     }
@@ -117,8 +119,8 @@ async fn start_stopped_nodes(cluster: &mut SavedCluster, context: &Context) -> R
     health::wait(cluster, context).await?;
     if started.is_empty() {
         context.remark(match cluster.nodes.len() {
-            1 => "the node was up already",
-            _ => "all nodes were up already",
+            1 => "the node is already running",
+            _ => "all nodes are already running",
         });
     }
     Ok(())

@@ -64,7 +64,7 @@ pub(super) async fn kill(kill: &Kill, context: &Context) -> Result {
         node.send(kill.signal).await?;
         let is_asked_to_end = [Signal::TERM, Signal::INT, Signal::QUIT].contains(&kill.signal);
         if is_asked_to_end && !node.wait_for(Life::Gone, SIGNAL_PATIENCE).await {
-            context.remark(&format!("node {} is still at it", node.id));
+            context.remark(&format!("node {} is still shutting down", node.id));
         }
     }
     show::print(&cluster, context)
@@ -146,7 +146,11 @@ fn signal(text: &str) -> Result<Signal, String> {
         "HUP" | "1" => Signal::HUP,
         "STOP" => Signal::STOP,
         "CONT" => Signal::CONT,
-        _ => return Err("know KILL, TERM, INT, QUIT, HUP, STOP and CONT".to_owned()),
+        _ => {
+            return Err(
+                "the supported signals are KILL, TERM, INT, QUIT, HUP, STOP and CONT".to_owned(),
+            );
+        }
     })
 }
 

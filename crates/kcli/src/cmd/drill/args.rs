@@ -39,14 +39,17 @@ impl LoadArgs {
         for path in &self.reports {
             let end = path.extension().and_then(|end| end.to_str());
             if !matches!(end, Some("json" | "html")) {
-                let message = format!("--report {}: end it in .json or .html", path.display());
+                let message = format!(
+                    "--report {}: the file name must end in .json or .html",
+                    path.display()
+                );
                 return Err(Failure::usage(message));
             }
             let parent = path
                 .parent()
                 .filter(|parent| !parent.as_os_str().is_empty());
             if parent.is_some_and(|parent| !parent.is_dir()) {
-                let message = format!("--report {}: there is no such folder", path.display());
+                let message = format!("--report {}: the directory does not exist", path.display());
                 return Err(Failure::usage(message));
             }
         }

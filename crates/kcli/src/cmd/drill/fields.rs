@@ -63,7 +63,7 @@ fn gap(gap: Option<Gap>) -> Fact {
     let Some(gap) = gap else { return fact(()) };
     let length = shown(gap.length());
     let cell = match gap.is_open {
-        true => Cell::toned(format!("{length}, not over"), Tone::Bad),
+        true => Cell::toned(format!("{length}, ongoing"), Tone::Bad),
         false => Cell::from(length),
     };
     let json = json!({

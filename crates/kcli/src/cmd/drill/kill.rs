@@ -83,7 +83,7 @@ pub(super) fn refuse_compacted(scene: &Scene) -> Result {
         return Ok(());
     }
     let message = format!(
-        "{} is compacted: records vanish there by design",
+        "{} is compacted, so a lost record cannot be told from a compacted one",
         scene.topic
     );
     Err(Failure::usage(message).hint("use a topic with cleanup.policy=delete"))
@@ -190,7 +190,7 @@ impl Kill {
             let place = (admin, scene);
             if !are_back(victims, HEAL_PATIENCE, &mut session, place, context).await {
                 let nodes: Vec<_> = victims.iter().map(ToString::to_string).collect();
-                let text = format!("node {} has not come back as it was", nodes.join(" and "));
+                let text = format!("node {} has not fully recovered", nodes.join(" and "));
                 note(&format!("error: {text}"));
                 not_healed = Some(text);
             }

@@ -102,10 +102,10 @@ impl Outcome {
         if !self.not_struck.is_empty() {
             let nodes: Vec<_> = self.not_struck.iter().map(ToString::to_string).collect();
             let nodes = nodes.join(" and ");
-            return format!("NOT STRUCK: nothing shows that node {nodes} went down. {proved}");
+            return format!("NO FAULT: there is no sign that node {nodes} went down. {proved}");
         }
         match &self.not_healed {
-            Some(what) => format!("NOT HEALED: {what}. {proved}"),
+            Some(what) => format!("NOT RECOVERED: {what}. {proved}"),
             None => proved,
         }
     }
@@ -129,16 +129,17 @@ impl Outcome {
         if longest.is_open {
             let length = shown(longest.length());
             return format!(
-                "{kept}. Writing had not gone on everywhere when the drill ended, after {length}"
+                "{kept}. Writing had not resumed on all partitions when the drill ended, after \
+                 {length}"
             );
         }
         let failover = self.failover_gap().map(|gap| shown(gap.length()));
         match (failover, self.later_gap()) {
-            (Some(failover), Some(later)) => format!(
-                "{kept}. Writing paused for {failover} when a node was struck, and for {later}"
-            ),
+            (Some(failover), Some(later)) => {
+                format!("{kept}. Writing paused for {failover} at the fault, and for {later}")
+            }
             (Some(failover), None) => {
-                format!("{kept}. Writing paused for {failover} when a node was struck")
+                format!("{kept}. Writing paused for {failover} at the fault")
             }
             (None, _) => format!(
                 "{kept}. Longest time without an acknowledgement: {}",
@@ -245,9 +246,9 @@ impl Claimed {
     /// A sentence that says what is wrong with it.
     pub(super) fn parse(text: &[u8]) -> Result<(Self, u64), String> {
         let claimed: Self = serde_json::from_slice(text)
-            .map_err(|error| format!("not a report of `kcli drill` as JSON: {error}"))?;
+            .map_err(|error| format!("not a JSON report of `kcli drill`: {error}"))?;
         if claimed.version != VERSION {
-            return Err(format!("version {} is not known here", claimed.version));
+            return Err(format!("unsupported report version {}", claimed.version));
         }
         let run = u64::from_str_radix(&claimed.run, 16);
         let run = run.map_err(|error| format!("run {:?}: {error}", claimed.run))?;

@@ -51,7 +51,7 @@ pub(super) async fn make(scene: &Scene, admin: &Admin) -> Result {
         Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
         Err(error) => {
             delete(&scene.topic, admin).await;
-            return Err(Failure::from(error).hint("--topic names one that is there already"));
+            return Err(Failure::from(error).hint("use an existing topic with --topic"));
         }
         Ok(()) => {}
     }
@@ -65,7 +65,7 @@ pub(super) async fn make(scene: &Scene, admin: &Admin) -> Result {
     }
     delete(&scene.topic, admin).await;
     let message = format!(
-        "a broker does not lead its partition of the drill's topic {}",
+        "a partition of the drill's topic {} is not led by its planned leader",
         scene.topic
     );
     Err(Failure::failed(message).hint("see `kcli cluster health`"))
@@ -83,9 +83,9 @@ pub(super) async fn clear_up(scene: &Scene, admin: &Admin, carried_out: &mut Res
         }
         return;
     }
-    let why = if is_needed { " for another look" } else { "" };
+    let why = if is_needed { " for inspection" } else { "" };
     note(&format!(
-        "topic {0} stays{why}; delete it with `kcli topic delete {0}`",
+        "topic {0} was kept{why}; delete it with `kcli topic delete {0}`",
         scene.topic
     ));
 }

@@ -24,9 +24,9 @@ pub(super) fn load_lines(args: &LoadArgs, scene: &Scene) -> Plan {
         args.acks_name()
     );
     let topic = match scene.is_own {
-        true => "made for this drill, and deleted after it".to_owned(),
+        true => "created for this drill, and deleted afterwards".to_owned(),
         false => format!(
-            "the records stay in {}, and its consumers get them",
+            "the records remain in {}, and its consumers will read them",
             scene.topic
         ),
     };
@@ -53,15 +53,15 @@ pub(super) async fn confirm(plan: &Plan, preflight: &Preflight, context: &Contex
         return Ok(false);
     }
     if context.is_protected {
-        let message = "this cluster is protected: nothing is broken here";
+        let message = "this cluster is protected, so drills are not allowed";
         return Err(Failure::new(Exit::NotConfirmed, message)
-            .hint("protected=true stands in .kcli.toml or KCLI_PROTECTED"));
+            .hint("protected=true is set in .kcli.toml, or KCLI_PROTECTED is set"));
     }
     // The plan must be visible before the question, even with `--quiet`.
     if !(context.is_quiet && context.is_confirmed) {
         text(plan, preflight).iter().for_each(|line| note(line));
     }
-    context.confirm("go ahead").await?;
+    context.confirm("run the drill").await?;
     Ok(true)
 }
 

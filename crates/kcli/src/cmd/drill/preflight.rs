@@ -47,7 +47,8 @@ impl Preflight {
     pub(super) fn sentence(&self) -> &'static str {
         match self.weight {
             Weight::Good | Weight::Note => {
-                "this should survive: writing goes on after a moment and nothing acknowledged is lost"
+                "the cluster should survive this: writing resumes shortly and nothing \
+                 acknowledged is lost"
             }
             Weight::Stops => {
                 "this will interrupt the service until the node is back; nothing acknowledged is lost"
@@ -79,7 +80,8 @@ fn refuse_worse(expected: &Preflight, now: &Preflight) -> Result {
     }
     let worst = now.findings.iter().find(|it| it.weight == now.weight);
     let worst = worst.map_or_else(|| now.sentence(), |finding| finding.text.as_str());
-    let message = format!("nothing was struck: the cluster has changed since the plan, {worst}");
+    let message =
+        format!("no fault was injected: the cluster has changed since the plan was made: {worst}");
     Err(Failure::new(Exit::Unhealthy, message).hint("see `kcli cluster health`"))
 }
 
@@ -93,7 +95,9 @@ pub(super) fn preflight(scene: &Scene, victims: &[i32], acks: Acks) -> Preflight
         Acks::All => {}
         Acks::Leader => found(
             Weight::MayLose,
-            "acks=1: what only the leader has is acknowledged, and lost with it".to_owned(),
+            "acks=1: records are acknowledged before they are replicated, and can be lost with \
+             the leader"
+                .to_owned(),
         ),
         Acks::None => found(
             Weight::MayLose,
@@ -111,8 +115,8 @@ pub(super) fn preflight(scene: &Scene, victims: &[i32], acks: Acks) -> Preflight
         found(
             Weight::Note,
             format!(
-                "{topic} has {replicas} replica(s): groups or transactions on a lost broker stop \
-                 though this topic goes on"
+                "{topic} has {replicas} replica(s): groups or transactions coordinated by the \
+                 failed broker stop, even if the drill's topic stays available"
             ),
         );
     }
@@ -127,14 +131,17 @@ fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)
     let (total, needed) = (scene.voters.len(), scene.voters.len() / 2 + 1);
     let remedy = "no leader can be elected until";
     if let Some(why) = &scene.quorum_trouble {
-        let text = format!("the metadata quorum does not answer: {remedy} it does ({why})");
+        let text = format!("the metadata quorum does not respond: {remedy} it does ({why})");
         return found(Weight::Stops, text);
     }
     if total == 0 {
-        return found(Weight::Note, "the metadata quorum is not known".to_owned());
+        return found(
+            Weight::Note,
+            "the state of the metadata quorum is unknown".to_owned(),
+        );
     }
     if scene.active_controller.is_none() {
-        let text = format!("the metadata quorum has no leader even now: {remedy} it has one");
+        let text = format!("the metadata quorum already has no leader: {remedy} it has one");
         return found(Weight::Stops, text);
     }
     for (id, why) in &scene.lagging_voters {
@@ -165,7 +172,7 @@ fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)
     }
     if left >= needed {
         let active = match is_active {
-            true => "; the active controller is struck, so the voters elect another one first",
+            true => "; the active controller is a target, so the voters first elect another one",
             false => "",
         };
         return found(
@@ -174,15 +181,15 @@ fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)
         );
     }
     let why = match total {
-        1 => "the only voter is struck".to_owned(),
-        2 => "there are two voters, and either one alone is no majority".to_owned(),
+        1 => "the only voter is a target".to_owned(),
+        2 => "there are two voters, and one alone is not a majority".to_owned(),
         _ => format!("{left} of {total} voters remain, a majority is {needed}"),
     };
     found(Weight::Stops, format!("{why}: {remedy} the node is back"));
     if total == 2 {
         found(
             Weight::Note,
-            "a third voter on any small machine, without a broker, would help".to_owned(),
+            "add a third voter, which can be a small dedicated controller".to_owned(),
         );
     }
 }
@@ -198,7 +205,7 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
             .filter(|id| !victims.contains(id))
             .collect();
         if partition.leader < 0 {
-            found(Weight::Stops, format!("{name} has no leader even now"));
+            found(Weight::Stops, format!("{name} is already offline"));
             continue;
         }
         if left.is_empty() {
@@ -206,16 +213,13 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
                 1 => "has one replica",
                 _ => "has no other replica in sync",
             };
-            found(
-                Weight::Stops,
-                format!("{name} {why}: no replica can lead it"),
-            );
+            found(Weight::Stops, format!("{name} {why}: it will go offline"));
             continue;
         }
         if acks == Acks::All && left.len() < scene.min_isr {
             let text = format!(
-                "{name} keeps {} replica(s) in sync, min.insync.replicas={}: reading goes on, writing \
-                 with acks=all is refused",
+                "{name} keeps {} replica(s) in sync, min.insync.replicas={}: reads continue, \
+                 writes with acks=all are rejected",
                 left.len(),
                 scene.min_isr
             );
@@ -236,8 +240,8 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
     }
     if well > 0 && !moving.is_empty() {
         let text = match moving.as_slice() {
-            [one] => format!("partition {one} gets another leader"),
-            all => format!("partitions {} get another leader", all.join(", ")),
+            [one] => format!("partition {one} gets a new leader"),
+            all => format!("partitions {} get a new leader", all.join(", ")),
         };
         found(Weight::Good, text);
     }
@@ -254,8 +258,8 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
     {
         found(
             Weight::Note,
-            "min.insync.replicas=1: had the others been out of sync before, acknowledged records \
-             could be on the struck node alone"
+            "min.insync.replicas=1: if the followers fall out of sync, acknowledged records may \
+             exist only on the target node"
                 .to_owned(),
         );
     }
@@ -297,9 +301,9 @@ mod tests {
             Acks::All,
         );
         assert_eq!(preflight.weight, Weight::Good, "{preflight:?}");
-        assert!(says(&preflight, "elect another one first"), "{preflight:?}");
+        assert!(says(&preflight, "first elect another one"), "{preflight:?}");
         assert!(
-            says(&preflight, "partition 0 gets another leader"),
+            says(&preflight, "partition 0 gets a new leader"),
             "{preflight:?}"
         );
     }
@@ -309,7 +313,7 @@ mod tests {
         let preflight = preflight(&scene(&[1, 2], &[1, 2], &[1, 2], 1), &[2], Acks::All);
         assert_eq!(preflight.weight, Weight::Stops);
         assert!(
-            says(&preflight, "either one alone is no majority"),
+            says(&preflight, "one alone is not a majority"),
             "{preflight:?}"
         );
         assert!(says(&preflight, "third voter"), "{preflight:?}");
@@ -318,11 +322,11 @@ mod tests {
     #[test]
     fn a_voter_that_is_down_already_does_not_remain() {
         let mut scene = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
-        scene.lagging_voters = vec![(3, "has not been heard of for 12 s".to_owned())];
+        scene.lagging_voters = vec![(3, "has not fetched for 12 s".to_owned())];
         let other = preflight(&scene, &[2], Acks::All);
         assert_eq!(other.weight, Weight::Stops, "{other:?}");
         assert!(says(&other, "1 of 3 voters remain"), "{other:?}");
-        assert!(says(&other, "voter 3 has not been heard of"), "{other:?}");
+        assert!(says(&other, "voter 3 has not fetched"), "{other:?}");
         // The node is down already, so striking it changes nothing.
         let same = preflight(&scene, &[3], Acks::All);
         assert!(says(&same, "2 of 3 voters remain"), "{same:?}");
@@ -357,7 +361,7 @@ mod tests {
     fn below_min_isr_writing_stops_and_reading_does_not() {
         let scene = scene(&[1, 2, 3], &[1, 2], &[101], 2);
         let all = preflight(&scene, &[1], Acks::All);
-        assert!(says(&all, "writing with acks=all is refused"), "{all:?}");
+        assert!(says(&all, "writes with acks=all are rejected"), "{all:?}");
         let leader = preflight(&scene, &[1], Acks::Leader);
         assert_eq!(leader.weight, Weight::MayLose);
         assert!(!says(&leader, "refused"), "{leader:?}");

@@ -60,7 +60,7 @@ pub(crate) async fn run(rolling: Rolling, context: &Context) -> Result {
     }));
     plan.push((
         "pace",
-        "the next one only when all replicas are in sync".to_owned(),
+        "each broker is restarted only when all replicas are in sync".to_owned(),
     ));
     plan.push((
         "proof",
@@ -175,7 +175,7 @@ impl Rolling {
 
 /// Prints why the restarts end early, and returns the text for the outcome.
 fn left_alone(why: &str) -> String {
-    let text = format!("{why}, so the other brokers were left alone");
+    let text = format!("{why}, so the remaining brokers were not restarted");
     note(&format!("error: {text}"));
     text
 }

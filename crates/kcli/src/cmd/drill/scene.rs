@@ -102,9 +102,10 @@ impl Scene {
 
     async fn look_at_topic(&mut self, admin: &Admin, found: &Topic, context: &Context) -> Result {
         if found.is_internal {
-            let message = format!("{} belongs to the cluster itself", found.name);
-            return Err(Failure::usage(message)
-                .hint("leave --topic out: the drill makes a topic, and deletes it"));
+            let message = format!("{} is an internal topic", found.name);
+            return Err(Failure::usage(message).hint(
+                "omit --topic: the drill then creates its own topic, and deletes it afterwards",
+            ));
         }
         found.name.as_ref().clone_into(&mut self.topic);
         let partitions = found.partitions.iter().map(|partition| PartitionScene {
@@ -127,7 +128,7 @@ impl Scene {
         let configs = match admin.describe_configs(&resource, false).await {
             Ok(configs) => configs,
             Err(error) => {
-                context.remark(&format!("the topic's settings are not told: {error}"));
+                context.remark(&format!("cannot read the topic's configs: {error}"));
                 return;
             }
         };

@@ -39,14 +39,16 @@ pub(crate) async fn run(verify: &Verify, context: &Context) -> Result {
         .map_err(|error| Failure::usage(format!("{name}: {error}")))?;
     if claimed.is_topic_deleted {
         let message = format!("{name}: the drill has deleted its topic, {}", claimed.topic);
-        return Err(Failure::failed(message)
-            .hint("it had read everything back; with --topic the records stay"));
+        return Err(Failure::failed(message).hint(
+            "the drill has already read all records back; run it with --topic to keep the \
+                 records",
+        ));
     }
     let admin = context.admin().await?;
     let cluster = admin.describe_cluster().await?;
     if cluster.cluster_id != claimed.cluster_id {
         let message = format!(
-            "the report is of cluster {}, this is {}",
+            "the report is for cluster {}, but this is cluster {}",
             claimed.cluster_id, cluster.cluster_id
         );
         return Err(Failure::usage(message));

@@ -35,7 +35,9 @@ impl Target {
                 Some(Ok(id)) => Self::Broker(id),
                 _ => {
                     return Err(
-                        "know leader, controller, both, follower, broker:N and random".to_owned(),
+                        "the valid targets are leader, controller, both, follower, broker:N and \
+                         random"
+                            .to_owned(),
                     );
                 }
             },
@@ -58,9 +60,7 @@ impl Target {
             Self::Controller => Ok(vec![controller()?]),
             Self::Broker(id) => match scene.brokers.iter().any(|(broker, _)| *broker == id) {
                 true => Ok(vec![id]),
-                false => Err(Failure::usage(format!(
-                    "broker {id} is not among the live ones"
-                ))),
+                false => Err(Failure::usage(format!("broker {id} is not a live broker"))),
             },
             Self::Both => {
                 let controller = controller()?;
@@ -75,10 +75,10 @@ impl Target {
                     scene.topic
                 );
                 Err(Failure::failed(message).hint(match scene.is_own {
-                    true => "name a topic of which it leads a partition with --topic".to_owned(),
+                    true => "use --topic with a topic in which it leads a partition".to_owned(),
                     false => format!(
-                        "give it one (kcli partition transfer {}/0 --to {controller}), or use a topic \
-                         with more partitions",
+                        "make it a leader (kcli partition transfer {}/0 --to {controller}), or \
+                         use a topic with more partitions",
                         scene.topic
                     ),
                 }))
@@ -91,7 +91,8 @@ impl Target {
                     .filter(|id| *id != leader);
                 let follower = others
                     .min_by_key(|id| (scene.led_by(*id), scene.active_controller == Some(*id)));
-                let none = || Failure::failed("there is no other replica than the leader");
+                let none =
+                    || Failure::failed("there is no follower: the leader is the only replica");
                 Ok(vec![follower.ok_or_else(none)?])
             }
             Self::Random => {

@@ -51,13 +51,13 @@ async fn kafka(live: &Live, context: &Context) -> Result<Client> {
         set.map_err(|error| Failure::from(error).at(&"--from"))?;
     }
     if settings.client.bootstrap.is_empty() {
-        let failure =
-            Failure::usage("which Kafka?").hint("--from HOST:PORT names a cluster that runs");
-        return Err(failure.hint("--data server.properties names a node that is stopped"));
+        let failure = Failure::usage("the Kafka cluster to migrate from is required")
+            .hint("for a running cluster, use --from HOST:PORT");
+        return Err(failure.hint("for a stopped node, use --data server.properties"));
     }
     let connected = Client::connect_with(settings.client, &security).await;
     connected.map_err(|error| Failure {
-        hints: vec!["TLS and the login for Kafka stand in the file of --from-config".to_owned()],
+        hints: vec!["give Kafka's TLS and SASL settings in a file with --from-config".to_owned()],
         ..Failure::from(error).at(&"--from")
     })
 }
@@ -83,7 +83,7 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
     if !obstacles.is_empty() {
         return Err(Failure {
             hints: obstacles,
-            ..Failure::failed("nothing was done, because")
+            ..Failure::failed("the migration is blocked, and nothing was changed")
         });
     }
     for remark in &plan.remarks {
@@ -104,7 +104,7 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
     if closes_source {
         let count = plan.topics.len();
         changes.push(format!(
-            "close {count} topics of Kafka for records, once its clients have stopped"
+            "close {count} Kafka topics to writes, once their clients have stopped"
         ));
     }
     if run.cut_over && !plan.deleted_topics.is_empty() {
@@ -125,7 +125,7 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
     let outcome = Box::pin(migration.run(cut_over, told, &context.interrupt)).await;
     drop(line);
     let reopen = closes_source.then(|| {
-        "if Kafka's topics are closed by now, `kcli migrate reopen` opens them".to_owned()
+        "if Kafka's topics are closed to writes, `kcli migrate reopen` reopens them".to_owned()
     });
     match outcome {
         Ok(Some(summary)) => context.output.print(&report(&summary)),
@@ -138,7 +138,8 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
         }
         Ok(None) => {
             context.remark(
-                "stopped; the same command resumes from here, and with --cut-over it ends the migration",
+                "stopped; run the same command to resume, and add --cut-over to finish the \
+                 migration",
             );
             Ok(())
         }
@@ -171,7 +172,8 @@ fn report(summary: &Summary) -> Report {
         .with("quotas", "quotas", fact(summary.quota_count))
         .shown_only(
             "next",
-            "start the clients with Raudal's address; Kafka Streams with an empty state.dir",
+            "start the clients with Raudal's address; start Kafka Streams applications with an \
+             empty state.dir",
         )
         .into_parts();
     Report::new(&json, Page::default().facts(shown))
@@ -181,11 +183,14 @@ fn report(summary: &Summary) -> Report {
 pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
     let (choices, source) = (choices(live)?, kafka(live, context).await?);
     if context.is_dry_run {
-        context.remark("nothing was opened (--dry-run)");
+        context.remark("nothing was reopened (--dry-run)");
         return Ok(());
     }
     context
-        .confirm("open Kafka's topics again; what was written to Raudal since is not copied back")
+        .confirm(
+            "reopen Kafka's topics; records written to Raudal since the cut-over are not copied \
+             back",
+        )
         .await?;
     let reopened = match context.client().await {
         Ok(target) => {

@@ -105,7 +105,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Run(run) => match &run.origin.data {
             Some(config) => {
                 let what = format!(
-                    "turn the data directories of {} into Raudal's",
+                    "convert the data directories of {} to Raudal's format",
                     config.display()
                 );
                 context.confirm(&what).await?;

@@ -47,7 +47,10 @@ pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
     let outcome = fail_over(&order).await?;
     if let Some(error) = &outcome.source_error {
         note(&format!("warning: {error}"));
-        note("warning: so the last checkpoints count, and what was read after them is read again");
+        note(
+            "warning: the latest checkpoints are used instead, so records consumed after them \
+             will be read again",
+        );
     }
     let (mut moved, mut failures) = (Vec::new(), Vec::new());
     if arguments.all_groups && outcome.source_error.is_some() && !flow.is_enabled {
@@ -62,7 +65,7 @@ pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
         .iter()
         .filter(|name| !outcome.groups.contains_key(*name));
     failures.extend(
-        unknown.map(|name| format!("group {name}: no offsets of it are known in a mirrored topic")),
+        unknown.map(|name| format!("group {name} has no known offsets in a mirrored topic")),
     );
     for (name, result) in outcome.groups {
         match result {
@@ -81,7 +84,7 @@ pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
         (true, _) => "no group has offsets in a mirrored topic".to_owned(),
         (false, true) => "nothing was committed (--dry-run)".to_owned(),
         (false, false) => format!(
-            "start the members in {}, with the topics above",
+            "start the consumers on cluster {}, with the topics above",
             flow.target.alias
         ),
     });
@@ -104,7 +107,7 @@ fn direction<'s>(flows: &Flows, settings: &'s Settings) -> Result<(&'s Flow, Opt
         [flow] => Ok((flow, back_of(flow))),
         [] => Err(Failure::usage("no flow is enabled between these clusters")),
         _ => Err(Failure::usage("the file has several flows")
-            .hint("say which way the groups go: --from ALIAS --to ALIAS")),
+            .hint("choose the direction of the failover with --from ALIAS --to ALIAS")),
     }
 }
 
@@ -118,7 +121,7 @@ fn rows(context: &Context) -> Rows<'_, (String, Moved)> {
         .number("FROM", "from", |(_, it)| fact(it.from))
         .number("TO", "to", |(_, it)| fact(it.to))
         .text("BASIS", "basis", |(_, it)| match it.checkpoint_ms {
-            _ if it.is_kept => fact("kept").shown("it had read further here"),
+            _ if it.is_kept => fact("kept").shown("kept the target's later offset"),
             Some(at_ms) => {
                 let age = when::age(at_ms, context.now_ms());
                 fact("checkpoint")

@@ -32,8 +32,11 @@ impl Flows {
         aliases.dedup();
         let mut named = [&self.from, &self.to].into_iter().flatten();
         if let Some(unknown) = named.find(|alias| !aliases.contains(&alias.as_str())) {
-            let failure = Failure::usage(format!("{}: no cluster {unknown}", self.file.display()));
-            return Err(failure.hint(format!("it has {}", aliases.join(", "))));
+            let failure = Failure::usage(format!(
+                "{}: cluster {unknown} is not defined",
+                self.file.display()
+            ));
+            return Err(failure.hint(format!("the file defines {}", aliases.join(", "))));
         }
         if let Some(timeout) = context.timeout_given {
             let flows = settings.flows.iter_mut();

@@ -40,7 +40,7 @@ fn facts(name: String, status: &Status, context: &Context) -> Facts {
     };
     let source = match &status.source_error {
         Some(error) => fact(error.to_string()).toned(Tone::Bad),
-        None => fact(()).shown("answers"),
+        None => fact(()).shown("reachable"),
     };
     let lag: Option<i64> = status.partitions.iter().map(|it| it.lag).sum();
     let newest = status.checkpoints.values().max().map(|at_ms| {

@@ -45,7 +45,7 @@ pub(super) async fn run(arguments: &Verify, context: &Context) -> Result {
             .any(|(_, it)| *it.partition.topic == ***name || it.remote == **name)
     };
     if let Some(unknown) = arguments.topic.iter().find(|name| !is_seen(name)) {
-        return Err(Failure::failed(format!("no flow copies a topic {unknown}")));
+        return Err(Failure::failed(format!("no flow mirrors topic {unknown}")));
     }
     context.output.print(&rows().report(&all))?;
     let findings = || all.iter().map(|(_, it)| it.findings.as_ref());
@@ -104,9 +104,9 @@ fn result(verified: &Verified) -> Fact {
         Ok(findings) if is_uncopied(findings) => {
             fact("uncopied").shown("not copied yet").toned(Tone::Warn)
         }
-        Ok(findings) if findings.extra_count > 0 => {
-            fact("more").shown("has all, and more").toned(Tone::Warn)
-        }
+        Ok(findings) if findings.extra_count > 0 => fact("more")
+            .shown("complete, with extra records")
+            .toned(Tone::Warn),
         Ok(_) => fact("same").toned(Tone::Good),
     }
 }

@@ -21,17 +21,21 @@ pub(super) async fn listeners(admin: &Admin, look: &Look) -> Vec<Finding> {
         let why = match tokio::time::timeout(REACHED_WITHIN, probe).await {
             Ok(Ok(_)) => return None,
             Ok(Err(attempt)) => attempt.reason,
-            Err(_elapsed) => "no answer".to_owned(),
+            Err(_elapsed) => "no response".to_owned(),
         };
         Some(format!("broker {} at {}: {why}", broker.id, broker.address))
     });
     let broken: Vec<String> = join_all(tried).await.into_iter().flatten().collect();
     let mut findings = match broken.is_empty() {
-        true => vec![Finding::ok(CHECK, "every broker can be reached from here")],
+        true => vec![Finding::ok(
+            CHECK,
+            "every broker is reachable from this machine",
+        )],
         false => vec![Finding::bad(
             CHECK,
             some(&broken),
-            "start it if it is down; else set advertised.listeners to addresses that clients reach: `kcli debug listeners` tries them",
+            "start the broker if it is down; otherwise set advertised.listeners to addresses that \
+             clients can reach, and test them with `kcli debug listeners`",
         )],
     };
     let is_public = |host: &str| host.parse::<IpAddr>().is_ok_and(is_public);
@@ -47,10 +51,10 @@ pub(super) async fn listeners(admin: &Admin, look: &Look) -> Vec<Finding> {
         findings.push(Finding::warn(
             "plain text",
             format!(
-                "{} speak without encryption on public addresses",
+                "unencrypted listeners on public addresses: {}",
                 some(&public)
             ),
-            "let a firewall admit only those who shall come in",
+            "enable TLS, or restrict access with a firewall",
         ));
     }
     findings
@@ -78,27 +82,30 @@ pub(super) async fn versions(admin: &Admin, look: &Look) -> Vec<Finding> {
     });
     let said: Vec<(i32, String)> = join_all(asked).await.into_iter().flatten().collect();
     let Some((first, example)) = said.first() else {
-        return vec![Finding::unknown(CHECK, "no broker says what it supports")];
+        return vec![Finding::unknown(
+            CHECK,
+            "no broker reported its API versions",
+        )];
     };
     let others = said.iter().filter(|(_, versions)| versions != example);
     let others: Vec<String> = others.map(|(id, _)| id.to_string()).collect();
     let silent_count = look.up().len() - said.len();
     vec![match others.is_empty() {
         true if silent_count == 1 => {
-            Finding::unknown(CHECK, "one broker does not say what it supports")
+            Finding::unknown(CHECK, "one broker did not report its API versions")
         }
         true if silent_count > 1 => Finding::unknown(
             CHECK,
-            format!("{silent_count} brokers do not say what they support"),
+            format!("{silent_count} brokers did not report their API versions"),
         ),
-        true => Finding::ok(CHECK, "all brokers support the same requests"),
+        true => Finding::ok(CHECK, "all brokers support the same API versions"),
         false => Finding::warn(
             CHECK,
             format!(
-                "brokers {} support other requests than broker {first}",
+                "brokers {} support different API versions than broker {first}",
                 some(&others)
             ),
-            "finish the upgrade: bring all brokers to one version",
+            "finish the rolling upgrade, so that all brokers run the same version",
         ),
     }]
 }
@@ -114,8 +121,8 @@ pub(super) fn racks(look: &Look) -> Vec<Finding> {
         n if n == all.len() => Finding::ok(CHECK, "no broker has a rack"),
         _ => Finding::warn(
             CHECK,
-            format!("brokers {} have no rack, others do", some(&without)),
-            "set broker.rack on all of them, or replicas are not spread by rack",
+            format!("brokers {} have no rack, but the others do", some(&without)),
+            "set broker.rack on every broker, or replicas are not spread across racks",
         ),
     }]
 }
@@ -141,12 +148,13 @@ pub(super) fn disks(look: &Look) -> Vec<Finding> {
         }
     }
     vec![match (is_known, tight.is_empty()) {
-        (false, _) => Finding::unknown(CHECK, "no broker tells how large its disks are"),
-        (true, true) => Finding::ok(CHECK, "disks have room"),
+        (false, _) => Finding::unknown(CHECK, "no broker reported the size of its disks"),
+        (true, true) => Finding::ok(CHECK, "all disks have enough free space"),
         (true, false) => Finding::warn(
             CHECK,
             some(&tight),
-            "shorten retention.ms or retention.bytes, or add brokers and `kcli partition rebalance`",
+            "reduce retention.ms or retention.bytes, or add brokers and run `kcli partition \
+             rebalance`",
         ),
     }]
 }
@@ -162,10 +170,13 @@ pub(super) async fn draining(admin: &Admin, look: &Look) -> Vec<Finding> {
         Some(first) => Finding::warn(
             CHECK,
             match drains.len() {
-                1 => format!("broker {first} leads nothing because it drains"),
-                _ => format!("brokers {} lead nothing because they drain", some(&drains)),
+                1 => format!("broker {first} is draining, so it leads no partitions"),
+                _ => format!(
+                    "brokers {} are draining, so they lead no partitions",
+                    some(&drains)
+                ),
             },
-            format!("when the work is done: kcli broker resume {first}"),
+            format!("when maintenance is finished: kcli broker resume {first}"),
         ),
     }]
 }

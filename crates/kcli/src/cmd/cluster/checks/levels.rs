@@ -15,25 +15,26 @@ pub(super) async fn switched(admin: &Admin) -> Vec<Finding> {
     };
     // On other servers than Raudal the level is the operator's choice.
     let Some(step) = steps.iter().find(|step| step.feature == RAUDAL_VERSION) else {
-        return vec![Finding::ok(CHECK, "no upgrade waits to be finished")];
+        return vec![Finding::ok(CHECK, "no upgrade is waiting to be finalized")];
     };
     let from = step.from;
     vec![match upgrade::order(admin, &steps, true).await {
         Ok(()) => Finding::warn(
             CHECK,
             format!(
-                "all nodes run a newer version, and the cluster works as the former one did ({RAUDAL_VERSION} {from})"
+                "all nodes run a newer version, but the upgrade is not finalized \
+                 ({RAUDAL_VERSION} {from})"
             ),
-            "switch it on: kcli cluster upgrade",
+            "finalize it: kcli cluster upgrade",
         ),
         Err(error) if !upgrade::is_too_early(&error) => Finding::unknown(
             CHECK,
-            format!("the controller does not say whether all nodes are ready: {error}"),
+            format!("cannot check with the controller whether all nodes are ready: {error}"),
         ),
         Err(error) => Finding::warn(
             CHECK,
-            format!("the upgrade cannot be finished yet: {error}"),
-            "upgrade and mend what it names, then: kcli cluster upgrade",
+            format!("the upgrade cannot be finalized yet: {error}"),
+            "upgrade or repair the nodes named in the error, then run: kcli cluster upgrade",
         ),
     }]
 }

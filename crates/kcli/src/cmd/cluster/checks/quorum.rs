@@ -16,12 +16,12 @@ const SKEW_MAX_MS: i64 = 2_000;
 pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
     const CHECK: &str = "voters";
     let quorum = match &look.quorum {
-        None => return vec![Finding::ok(CHECK, "a cluster without a quorum of its own")],
+        None => return vec![Finding::ok(CHECK, "the cluster has no KRaft quorum")],
         Some(Err(untold)) if !untold.is_silent => {
             return vec![Finding::unknown(CHECK, untold.why.clone())];
         }
         Some(Err(untold)) => {
-            let text = format!("the controllers do not answer ({}): {LOSS}", untold.why);
+            let text = format!("the controllers do not respond ({}): {LOSS}", untold.why);
             let remedy = format!("{REMEDY}; {PREVENTION}");
             return vec![Finding::bad(CHECK, text, remedy)];
         }
@@ -41,30 +41,37 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
         return vec![Finding::bad(
             CHECK,
             format!("{margin} of {count} voters may fail now: voter {id} {why}"),
-            format!("bring it back, or take its vote if it is lost: kcli quorum remove-voter {id}"),
+            format!(
+                "restart it, or remove it from the quorum if it is lost: kcli quorum remove-voter \
+                 {id}"
+            ),
         )];
     }
     vec![match count {
         1 if brokers > 1 => Finding::warn(
             CHECK,
             format!(
-                "one voter ({}) for {brokers} brokers: if it fails, nothing fails over",
+                "one voter ({}) for {brokers} brokers: if it fails, no leader can be elected",
                 some(&ids)
             ),
-            "make two more controllers voters: kcli quorum add-voter",
+            "add two more controllers as voters: kcli quorum add-voter",
         ),
         2 => Finding::bad(
             CHECK,
             format!(
-                "two voters ({}): both are needed, so killing either stops all failover",
+                "two voters ({}): a majority needs both, so no leader can be elected if either \
+                 fails",
                 some(&ids)
             ),
-            "add a third voter, a small controller-only node will do: kcli quorum add-voter",
+            "add a third voter, which can be a small dedicated controller: kcli quorum add-voter",
         ),
         n if n.is_multiple_of(2) => Finding::warn(
             CHECK,
-            format!("{n} voters survive {may_fail} failures, as {} do", n - 1),
-            "make it an odd number: kcli quorum add-voter or remove-voter",
+            format!(
+                "{n} voters tolerate {may_fail} failures, no more than {} do",
+                n - 1
+            ),
+            "use an odd number of voters: kcli quorum add-voter or remove-voter",
         ),
         n => Finding::ok(CHECK, format!("{n} voters, {may_fail} may fail")),
     }]
@@ -110,7 +117,10 @@ pub(super) fn configured_voters(look: &Look) -> Vec<Finding> {
 pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<Finding> {
     const CHECK: &str = "clock";
     if matches!(look.quorum, Some(Err(_))) {
-        return vec![Finding::unknown(CHECK, "the controllers do not tell")];
+        return vec![Finding::unknown(
+            CHECK,
+            "the controller quorum could not be described",
+        )];
     }
     let before_ms = context.now_ms();
     let Ok(Ok(quorum)) =
@@ -118,7 +128,7 @@ pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<
     else {
         return vec![Finding::unknown(
             CHECK,
-            "the quorum does not say what time it is",
+            "the active controller did not report its time",
         )];
     };
     let after_ms = context.now_ms();
@@ -126,7 +136,7 @@ pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<
     let Some(theirs) = leader.map(|l| l.last_fetch_ms).filter(|at| *at > 0) else {
         return vec![Finding::unknown(
             CHECK,
-            "the quorum does not say what time it is",
+            "the active controller did not report its time",
         )];
     };
     // The controller read its clock at some moment between request and answer.
@@ -143,10 +153,11 @@ pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<
         true => Finding::warn(
             CHECK,
             format!(
-                "the clock of node {} is {skew_ms} ms away from this machine's",
+                "the clock of node {} differs from this machine's by {skew_ms} ms",
                 quorum.leader_id
             ),
-            "let NTP or chrony run on all machines: retention and lookups by time rely on clocks",
+            "run NTP or chrony on all machines: retention and lookups by timestamp depend on the \
+             clocks",
         ),
     }]
 }

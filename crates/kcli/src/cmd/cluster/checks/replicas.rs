@@ -29,7 +29,10 @@ pub(super) fn factors(look: &Look) -> Vec<Finding> {
     const CHECK: &str = "replication factor";
     let brokers = look.cluster.brokers.len();
     if brokers < 2 {
-        return vec![Finding::ok(CHECK, "one broker, one replica of everything")];
+        return vec![Finding::ok(
+            CHECK,
+            "the cluster has one broker, so the replication factor is 1",
+        )];
     }
     let single = topics(look).filter(|t| !t.is_internal && factor(t) == 1);
     let single: Vec<String> = single.map(|topic| topic.name.to_string()).collect();
@@ -41,24 +44,30 @@ pub(super) fn factors(look: &Look) -> Vec<Finding> {
         findings.push(Finding::warn(
             CHECK,
             match single.len() {
-                1 => format!("{first} has one replica: it stops when its broker does"),
+                1 => format!(
+                    "{first} has replication factor 1: it goes offline when its broker stops"
+                ),
                 _ => format!(
-                    "{} have one replica: each stops when its broker does",
+                    "{} have replication factor 1: each goes offline when its broker stops",
                     some(&single)
                 ),
             },
-            format!("give them more: kcli partition move {first} ID,ID,ID --spread"),
+            format!(
+                "increase the replication factor: kcli partition move {first} ID,ID,ID --spread"
+            ),
         ));
     }
     if let Some(first) = thin.first() {
         findings.push(Finding::warn(
             CHECK,
             format!(
-                "the cluster's own {} {} fewer than {enough} replicas: groups stop with a broker",
+                "{} {} fewer than {enough} replicas: a broker failure can stop consumer groups",
                 some(&thin),
                 if thin.len() == 1 { "has" } else { "have" }
             ),
-            format!("give them more: kcli partition move {first} ID,ID,ID --spread"),
+            format!(
+                "increase the replication factor: kcli partition move {first} ID,ID,ID --spread"
+            ),
         ));
     }
     if findings.is_empty() {
@@ -90,7 +99,8 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
         findings.push(Finding::warn(
             CHECK,
             format!(
-                "{} need all their replicas: when any broker is down, acks=all is refused",
+                "{} need all their replicas in the ISR: while one is down, writes with acks=all \
+                 are rejected",
                 some(&stiff)
             ),
             remedy_of_stiff(first, replicas),
@@ -100,7 +110,7 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
         findings.push(Finding::warn(
             CHECK,
             format!(
-                "{} acknowledge with one replica in sync: its disk may be the only place",
+                "{} have min.insync.replicas=1: an acknowledged record may exist on only one disk",
                 some(&loose)
             ),
             format!("kcli config set topic/{first} min.insync.replicas=2"),
@@ -109,8 +119,11 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
     if findings.is_empty() {
         findings.push(
             match look.min_isrs.is_empty() && !look.topics.topics.is_empty() {
-                true => Finding::unknown(CHECK, "the configs of topics cannot be seen"),
-                false => Finding::ok(CHECK, "fits the numbers of replicas"),
+                true => Finding::unknown(CHECK, "the topic configs could not be read"),
+                false => Finding::ok(
+                    CHECK,
+                    "min.insync.replicas suits the replication factor of every topic",
+                ),
             },
         );
     }
@@ -121,8 +134,8 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
 fn remedy_of_stiff(topic: &str, factor: usize) -> String {
     match factor {
         ..3 => format!(
-            "give it a third replica: kcli partition move {topic} ID,ID,ID --spread; or, if one copy is enough, \
-             kcli config set topic/{topic} min.insync.replicas=1"
+            "add a third replica: kcli partition move {topic} ID,ID,ID --spread; or, if one \
+             in-sync replica is enough: kcli config set topic/{topic} min.insync.replicas=1"
         ),
         _ => format!(
             "kcli config set topic/{topic} min.insync.replicas={}",
@@ -139,7 +152,7 @@ pub(super) async fn unclean(admin: &Admin, look: &Look) -> Vec<Finding> {
     let Ok(configs) = admin.topic_configs(&names, &[KEY]).await else {
         return vec![Finding::unknown(
             CHECK,
-            "the configs of topics cannot be seen",
+            "the topic configs could not be read",
         )];
     };
     let unseen_count = configs
@@ -158,13 +171,13 @@ pub(super) async fn unclean(admin: &Admin, look: &Look) -> Vec<Finding> {
     vec![match on.first() {
         None if unseen_count > 0 => Finding::unknown(
             CHECK,
-            format!("the configs of {unseen_count} topics cannot be seen"),
+            format!("the configs of {unseen_count} topics could not be read"),
         ),
-        None => Finding::ok(CHECK, "never by themselves"),
+        None => Finding::ok(CHECK, "unclean leader election is disabled for all topics"),
         Some(first) => Finding::warn(
             CHECK,
             format!(
-                "{} prefer going on to keeping acknowledged events",
+                "unclean leader election is enabled for {}: acknowledged records can be lost",
                 some(&on)
             ),
             format!("kcli config set topic/{first} {KEY}=false"),
@@ -181,7 +194,7 @@ pub(super) fn racks(look: &Look) -> Vec<Finding> {
         .collect();
     let all: BTreeSet<&str> = racks.values().copied().collect();
     if all.len() < 2 {
-        return vec![Finding::ok(CHECK, "one rack or none")];
+        return vec![Finding::ok(CHECK, "the cluster has at most one rack")];
     }
     let is_crowded = |replicas: &[i32]| {
         let used: BTreeSet<_> = replicas.iter().map(|id| racks.get(id)).collect();
@@ -226,7 +239,7 @@ pub(super) fn leaders(look: &Look) -> Vec<Finding> {
         true => Finding::warn(
             CHECK,
             format!(
-                "{strayed} of {} partitions are led by another than their first replica",
+                "{strayed} of {} partitions are not led by their preferred replica",
                 led.len()
             ),
             "kcli partition elect-preferred",
@@ -267,17 +280,17 @@ pub(super) async fn moves(admin: &Admin) -> Vec<Finding> {
     let moving = match timeout(ANSWER_WITHIN, admin.list_reassignments(None)).await {
         Ok(Ok(moving)) => moving,
         Ok(Err(error)) => return vec![Finding::unknown(CHECK, error.to_string())],
-        Err(_elapsed) => return vec![Finding::unknown(CHECK, "the controllers do not answer")],
+        Err(_elapsed) => return vec![Finding::unknown(CHECK, "the controllers do not respond")],
     };
     let names = moving
         .iter()
         .map(|m| format!("{}/{}", m.partition.topic, m.partition.partition));
     let names: Vec<String> = names.collect();
     let mut findings = vec![match names.is_empty() {
-        true => Finding::ok(CHECK, "no partition is on the move"),
+        true => Finding::ok(CHECK, "no reassignment is in progress"),
         false => Finding::warn(
             CHECK,
-            format!("{} are on the move", some(&names)),
+            format!("reassignment in progress: {}", some(&names)),
             "kcli partition status; to stop them: kcli partition cancel --all",
         ),
     }];
@@ -293,10 +306,13 @@ pub(super) async fn moves(admin: &Admin) -> Vec<Finding> {
             match names.is_empty() {
                 true => Finding::warn(
                     THROTTLES,
-                    format!("{what} though nothing moves"),
+                    format!("{what}, although no reassignment is in progress"),
                     "kcli partition unthrottle",
                 ),
-                false => Finding::ok(THROTTLES, format!("{what}, for the moves under way")),
+                false => Finding::ok(
+                    THROTTLES,
+                    format!("{what}, for the reassignments in progress"),
+                ),
             }
         }
     });

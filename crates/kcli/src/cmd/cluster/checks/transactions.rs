@@ -32,12 +32,12 @@ pub(super) async fn hanging(admin: &Admin, look: &Look, now_ms: TimestampMs) -> 
         Ok(Err(Error::Unsupported { .. })) => {
             return vec![Finding::ok(
                 CHECK,
-                "these brokers are too old to tell of transactions",
+                "the brokers are too old to describe transactions",
             )];
         }
         Ok(Err(error)) => return vec![Finding::unknown(CHECK, error.to_string())],
         Err(_elapsed) => {
-            let text = format!("no answer within {} s", ANSWER_WITHIN.as_secs());
+            let text = format!("no response within {} s", ANSWER_WITHIN.as_secs());
             return vec![Finding::unknown(CHECK, text)];
         }
     };
@@ -48,12 +48,12 @@ pub(super) async fn hanging(admin: &Admin, look: &Look, now_ms: TimestampMs) -> 
         _ if !places.is_empty() => Finding::bad(
             CHECK,
             format!(
-                "a transaction hangs in {}: read_committed consumers wait there",
+                "hanging transaction in {}: read_committed consumers are blocked there",
                 some(&places)
             ),
             "see `kcli txn producers --hanging`, then: kcli txn abort --hanging",
         ),
         Some(error) => Finding::unknown(CHECK, error.to_string()),
-        None => Finding::ok(CHECK, "no transaction hangs"),
+        None => Finding::ok(CHECK, "no hanging transactions"),
     }]
 }

@@ -47,8 +47,10 @@ impl Hold {
             sleep(LOOK_EVERY).await;
             if names(admin).await?.iter().any(|name| !first.contains(name)) {
                 let message = "another kcli is restarting nodes of this cluster";
-                return Err(Failure::new(Exit::Failed, message)
-                    .hint("let it end; if it was killed, the same command goes on"));
+                return Err(Failure::new(Exit::Failed, message).hint(
+                    "wait for it to finish; if it was killed, run the same command again to \
+                         resume",
+                ));
             }
         }
         renew(admin, &own, 0).await?;
@@ -76,7 +78,9 @@ impl Hold {
         let names = names(&self.admin).await?;
         match names.iter().any(|name| !name.starts_with(&self.own)) {
             false => Ok(()),
-            true => Err(Failure::failed("another kcli has taken over")),
+            true => Err(Failure::failed(
+                "another kcli has taken over the rolling restart",
+            )),
         }
     }
 

@@ -97,14 +97,14 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
     let names: Vec<String> = due.iter().map(|member| member.id.to_string()).collect();
     let question = match names.as_slice() {
         [one] => format!("{verb} node {one}"),
-        all => format!("{verb} nodes {}, one after the other", all.join(", ")),
+        all => format!("{verb} nodes {}, one at a time", all.join(", ")),
     };
     context.confirm(&question).await?;
     let hold = Hold::take(&admin).await?;
     if Record::load(&admin).await? != former {
         hold.release().await;
         let message = "another kcli has restarted nodes since this plan was made";
-        return Err(Failure::failed(message).hint("the same command makes a new one"));
+        return Err(Failure::failed(message).hint("run the same command again to make a new plan"));
     }
     record.save(&admin).await?;
     let stepper = Stepper {
@@ -130,12 +130,9 @@ async fn look_at_all(admin: &Admin) -> Result<Look> {
         let look = Look::take(admin).await?;
         match &look.quorum {
             Some(Err(untold)) if Instant::now() >= until => {
-                let message = format!(
-                    "it is not known which controllers there are: {}",
-                    untold.why
-                );
+                let message = format!("cannot list the controllers: {}", untold.why);
                 return Err(Failure::new(Exit::Unhealthy, message)
-                    .hint("see `kcli quorum status`; a node that is down is started by hand"));
+                    .hint("see `kcli quorum status`; start any node that is down manually"));
             }
             Some(Err(_)) => sleep(LOOK_EVERY).await,
             Some(Ok(_)) | None => return Ok(look),
@@ -176,7 +173,7 @@ async fn carry_out(mut stepper: Stepper<'_>, members: &[Member], done: &[i32]) -
             Ok(Turn::NotBegun) => is_well = false,
             Err(failure) => {
                 let failure = failure.hint(standing(&stepper.record, member.id));
-                let failure = failure.hint(format!("it goes on with: {}", again()));
+                let failure = failure.hint(format!("resume with: {}", again()));
                 items.push(Item::failed(member.id.to_string(), failure));
                 is_well = false;
             }
@@ -193,7 +190,7 @@ async fn carry_out(mut stepper: Stepper<'_>, members: &[Member], done: &[i32]) -
     if left.is_empty() {
         return Ok(());
     }
-    note(&format!("interrupted; it goes on with: {}", again()));
+    note(&format!("interrupted; resume with: {}", again()));
     Err(Failure::reported(Exit::Interrupted))
 }
 
@@ -215,7 +212,7 @@ fn in_order<'m>(members: &'m [Member], record: &Record, active: Option<i32>) -> 
 fn tell_plan(look: &Look, due: &[&Member], done: &[i32], context: &Context) {
     if !done.is_empty() {
         let done: Vec<String> = done.iter().map(ToString::to_string).collect();
-        context.remark(&format!("going on: done already are {}", done.join(", ")));
+        context.remark(&format!("resuming; already done: {}", done.join(", ")));
     }
     let due: Vec<Member> = due.iter().map(|member| (*member).clone()).collect();
     for cost in members::costs(look, &due) {
@@ -227,14 +224,14 @@ fn tell_plan(look: &Look, due: &[&Member], done: &[i32], context: &Context) {
 fn standing(record: &Record, id: i32) -> String {
     let others = record.nodes.len().saturating_sub(1);
     let state = match record.nodes.get(&id).map(|entry| entry.stage) {
-        Some(Stage::Waits) | None => "runs as before",
+        Some(Stage::Waits) | None => "has not been restarted",
         Some(Stage::Taken) => "may be drained or stopped",
-        Some(Stage::Ready) => "has been restarted, and is not whole",
+        Some(Stage::Ready) => "has been restarted, but has not fully recovered",
     };
     match others {
         0 => format!("node {id} {state}"),
-        1 => format!("node {id} {state}, and one more is still to come"),
-        others => format!("node {id} {state}, and {others} more are still to come"),
+        1 => format!("node {id} {state}; one more node remains"),
+        others => format!("node {id} {state}; {others} more nodes remain"),
     }
 }
 
@@ -262,7 +259,7 @@ impl Drop for LastWord {
     fn drop(&mut self) {
         if let Some(id) = self.is_at {
             note(&format!(
-                "interrupted at node {id}, which may be drained or stopped; it goes on with: {}",
+                "interrupted at node {id}, which may be drained or stopped; resume with: {}",
                 again()
             ));
         }
@@ -278,7 +275,7 @@ impl Warning {
         let interrupt = context.interrupt.clone();
         Self(tokio::spawn(async move {
             interrupt.cancelled().await;
-            note("this node is seen through first; Ctrl-C again ends at once");
+            note("stopping after the current node; press Ctrl-C again to stop immediately");
         }))
     }
 }

@@ -38,7 +38,7 @@ impl Plan {
             let known: Vec<String> = ids.iter().map(ToString::to_string).collect();
             return Err(
                 Failure::usage(format!("--only {unknown}: there is no such node"))
-                    .hint(format!("nodes are {}", known.join(", "))),
+                    .hint(format!("the nodes are {}", known.join(", "))),
             );
         }
         let wanted = ids

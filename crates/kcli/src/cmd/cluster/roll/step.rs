@@ -99,12 +99,15 @@ impl Stepper<'_> {
             let (what, hint) = match (other, silent) {
                 (None, None) => return Ok(()),
                 (Some(other), _) => (other.message.clone(), cure(other)),
-                (None, Some(voter)) => (format!("voter {voter} is not heard of"), None),
+                (None, Some(voter)) => (
+                    format!("voter {voter} is not fetching from the quorum leader"),
+                    None,
+                ),
             };
             if Instant::now() >= until {
                 let message = format!("node {id} was not stopped: {what}");
                 let failure = Failure::new(Exit::Unhealthy, message)
-                    .hint("`kcli cluster health` and `kcli cluster doctor` say more");
+                    .hint("see `kcli cluster health` and `kcli cluster doctor` for details");
                 return Err(failure.hint_if(hint));
             }
             sleep(LOOK_EVERY).await;
@@ -125,7 +128,7 @@ impl Stepper<'_> {
         self.whole.tell(
             id,
             &format!(
-                "drained: {} partitions moved",
+                "drained: leadership of {} partitions moved",
                 leads - left.len().min(leads)
             ),
         );
@@ -222,9 +225,12 @@ impl Stepper<'_> {
         match restored {
             Ok(()) => {
                 drop(self.mark(id, Stage::Waits).await);
-                failure.hint("it runs again, with what was installed before")
+                failure.hint("the node is running again, with the previously installed version")
             }
-            Err(second) => failure.hint(format!("and it does not run: {}", second.message)),
+            Err(second) => failure.hint(format!(
+                "the node also failed to start again: {}",
+                second.message
+            )),
         }
     }
 
@@ -241,7 +247,9 @@ impl Stepper<'_> {
                 return Ok(());
             }
             if Instant::now() >= until {
-                let message = format!("node {id} was stopped, and yet it serves: another process?");
+                let message = format!(
+                    "node {id} was stopped but is still serving; it may be run by another service"
+                );
                 return Err(Failure::failed(message)
                     .hint("several nodes on a machine need --service raudal-{id}"));
             }
@@ -253,7 +261,7 @@ impl Stepper<'_> {
 /// How to begin with the node that is to blame.
 fn cure(reason: &Reason) -> Option<String> {
     match reason.nodes.as_slice() {
-        [id] => Some(format!("if a restart helps, begin with it: --only {id}")),
+        [id] => Some(format!("to restart that node first: --only {id}")),
         _ => None,
     }
 }

@@ -82,15 +82,23 @@ impl Striker {
             Some(kind) => kind,
             None if is_ours => Kind::Dev,
             None => {
-                return Err(Failure::usage("how shall a node be struck? say --method")
-                    .hint("manual works everywhere: the drill waits while you do it")
-                    .hint("ssh, gcloud and signal do it for you; dev is for `kcli dev start`"));
+                return Err(Failure::usage(
+                    "--method is required: it selects how the fault is injected",
+                )
+                .hint(
+                    "manual works everywhere: the drill prints the commands and waits while \
+                         you run them",
+                )
+                .hint(
+                    "ssh, gcloud and signal inject the fault for you; dev is for the cluster \
+                         of `kcli dev start`",
+                ));
             }
         };
         if kind == Kind::Dev && !is_ours {
-            let message = "this is not the cluster that `kcli dev start` made";
+            let message = "this is not the cluster that `kcli dev start` created";
             return Err(Failure::usage(message)
-                .hint("say where that one is with --dir, or choose another --method"));
+                .hint("give that cluster's directory with --dir, or choose another --method"));
         }
         let needs = |is_there: bool, flag: &str| match is_there {
             true => Ok(()),
@@ -140,13 +148,15 @@ impl Striker {
             return Ok(());
         }
         let message = match self.kind {
-            Kind::Signal => "a killed process does not come back by itself".to_owned(),
-            _ => format!("node {id} is not alone on its machine, so its service is not known"),
+            Kind::Signal => "--method signal cannot restart a killed process".to_owned(),
+            _ => format!(
+                "node {id} shares its machine with another node, so its service name is unknown"
+            ),
         };
         let service = "or name its service: --service raudal-{id}";
         let has_service = self.kind != Kind::Signal;
         Err(Failure::usage(message)
-            .hint("say how it is started with --restore-command")
+            .hint("give the command that starts it with --restore-command")
             .hint_if(has_service.then(|| service.to_owned())))
     }
 
@@ -185,7 +195,10 @@ impl Striker {
                     true => Ok(()),
                     false => Err(Failure::new(
                         Exit::Interrupted,
-                        format!("interrupted: it is not known whether node {id} was struck"),
+                        format!(
+                            "interrupted: it is unknown whether the fault was injected on node \
+                             {id}"
+                        ),
                     )),
                 }
             }
@@ -208,7 +221,7 @@ impl Striker {
             if matches!(mode, Mode::Term | Mode::Stop) {
                 let node = cluster.node(id)?;
                 if !node.wait_for(Life::Gone, COMMAND_MAX).await {
-                    return Err(Failure::failed(format!("node {id} does not stop")));
+                    return Err(Failure::failed(format!("node {id} did not stop")));
                 }
             }
             return Ok(cluster.restore(id).await?);
@@ -266,7 +279,7 @@ impl Striker {
             None if self.is_dev_by_hand => self.dev_command("restart", id),
             None => {
                 let usual = self.node(id).restore(mode);
-                usual.unwrap_or_else(|| format!("(what starts node {id})"))
+                usual.unwrap_or_else(|| format!("(the command that starts node {id})"))
             }
         }
     }
@@ -302,8 +315,8 @@ impl Striker {
 
     fn send(&self, signal: Signal) -> Result {
         let pid = self.args.pid.filter(|pid| *pid > 1).and_then(Pid::from_raw);
-        let pid = pid.ok_or_else(|| Failure::usage("--pid names no process"))?;
-        let failure = |error| Failure::failed(format!("signal to {pid:?}: {error}"));
+        let pid = pid.ok_or_else(|| Failure::usage("--pid is not a valid process ID"))?;
+        let failure = |error| Failure::failed(format!("cannot send a signal to {pid:?}: {error}"));
         test_kill_process(pid).map_err(failure)?;
         kill_process(pid, signal).map_err(failure)
     }

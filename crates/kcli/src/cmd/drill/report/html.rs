@@ -98,7 +98,7 @@ fn head(outcome: &Outcome, out: &mut String) {
     if let Some(gap) = outcome.failover_gap() {
         card(
             shown(gap.length()),
-            "writing paused when a node was struck",
+            "writing paused at the fault",
             gap.is_open,
         );
     }
@@ -106,7 +106,7 @@ fn head(outcome: &Outcome, out: &mut String) {
         && (outcome.later_gap().is_some() || outcome.failover_gap().is_none())
     {
         let start = gap.start.as_secs_f64();
-        let when = format!("longest pause of all, at {start:.1} s (partition {partition})");
+        let when = format!("longest pause, at {start:.1} s (partition {partition})");
         card(shown(gap.length()), &when, gap.is_open);
     }
     if let Ok(verdict) = &outcome.verdict {
@@ -131,7 +131,7 @@ fn figures(outcome: &Outcome, out: &mut String) {
         push(
             out,
             format_args!(
-                "<h2>The outage, closely</h2>\n<p class=\"soft\">A lane for each partition, a tick for \
+                "<h2>The outage in detail</h2>\n<p class=\"soft\">A lane for each partition, a tick for \
                  each acknowledgement.</p>\n<figure>{close}</figure>\n"
             ),
         );
@@ -146,7 +146,7 @@ fn figures(outcome: &Outcome, out: &mut String) {
 fn timeline(outcome: &Outcome, out: &mut String) {
     out.push_str(
         "<h2>Timeline</h2>\n<div class=\"wide\"><table><tr><th class=\"n\">seconds</th>\
-         <th class=\"n\">since the blow</th><th>event</th></tr>\n",
+         <th class=\"n\">since the fault</th><th>event</th></tr>\n",
     );
     for event in shown_events(outcome) {
         let class = match event.what {
@@ -174,13 +174,13 @@ fn partitions(outcome: &Outcome, out: &mut String) {
         "<h2>Partitions</h2>\n<div class=\"wide\"><table><tr><th class=\"n\">partition</th>\
          <th class=\"n\">leader</th><th class=\"n\">then</th><th class=\"n\">sent</th>\
          <th class=\"n\">acknowledged</th><th class=\"n\">new leader after</th>\
-         <th class=\"n\">gap at the blow</th>\
-         <th class=\"n\">longest gap</th><th class=\"n\">longest gap of the reader</th></tr>\n",
+         <th class=\"n\">gap at the fault</th>\
+         <th class=\"n\">longest gap</th><th class=\"n\">longest consumer gap</th></tr>\n",
     );
     for it in by_gap(outcome) {
         let gap = |gap: Option<lab::drill::Gap>| match gap {
             None => String::new(),
-            Some(gap) if gap.is_open => format!("{}, not over", shown(gap.length())),
+            Some(gap) if gap.is_open => format!("{}, ongoing", shown(gap.length())),
             Some(gap) => shown(gap.length()),
         };
         let new_leader = it
@@ -208,7 +208,7 @@ fn partitions(outcome: &Outcome, out: &mut String) {
 
 fn latencies(outcome: &Outcome, out: &mut String) {
     out.push_str(
-        "<h2>Milliseconds from handing a record over</h2>\n<div class=\"wide\"><table><tr><th>to</th>\
+        "<h2>Latency in ms from sending a record</h2>\n<div class=\"wide\"><table><tr><th>to</th>\
          <th>when</th><th class=\"n\">records</th><th class=\"n\">p50</th><th class=\"n\">p99</th>\
          <th class=\"n\">max</th></tr>\n",
     );
@@ -233,8 +233,8 @@ fn proof(outcome: &Outcome, out: &mut String) {
         out,
         format_args!(
             "<h2>Read back</h2>\n<p>{} records of this drill are in the topic; {} were acknowledged. \
-             Lost: {}. Duplicated: {}. Out of order: {}. At another offset than acknowledged: {}. Read \
-             once and gone: {}. There without an acknowledgement (the answer got lost, not the record): \
+             Lost: {}. Duplicated: {}. Out of order: {}. At a different offset than acknowledged: {}. Read \
+             once and gone: {}. Written but not acknowledged (the response was lost): \
              {}.</p>\n",
             verdict.found,
             verdict.acknowledged,
@@ -256,7 +256,7 @@ fn proof(outcome: &Outcome, out: &mut String) {
 }
 
 fn plan(outcome: &Outcome, out: &mut String) {
-    out.push_str("<h2>What was planned, and expected</h2>\n<div class=\"wide\"><table>\n");
+    out.push_str("<h2>Plan and expected outcome</h2>\n<div class=\"wide\"><table>\n");
     for (label, text) in &outcome.plan {
         push(
             out,

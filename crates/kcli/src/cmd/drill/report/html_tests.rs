@@ -87,7 +87,7 @@ fn the_page_needs_nothing_from_elsewhere() {
     ] {
         assert!(!page.contains(word), "{word}");
     }
-    assert!(page.contains("The outage, closely"), "{page}");
+    assert!(page.contains("The outage in detail"), "{page}");
     assert!(
         page.contains("All 300 acknowledged records are there"),
         "{page}"
@@ -150,7 +150,7 @@ fn a_drill_that_struck_no_node_does_not_pass() {
     assert_eq!(outcome.exit(), Exit::NothingStruck);
     let sentence = outcome.sentence();
     assert!(
-        sentence.starts_with("NOT STRUCK: nothing shows that node 2 went down"),
+        sentence.starts_with("NO FAULT: there is no sign that node 2 went down"),
         "{sentence}"
     );
     // A lost record is worse than a node that was not struck.
@@ -166,7 +166,7 @@ fn the_pause_at_the_blow_comes_first_and_a_longer_one_says_where_it_was() {
     let mut outcome = outcome();
     let said = outcome.sentence();
     assert!(
-        said.ends_with("Writing paused for 509 ms when a node was struck"),
+        said.ends_with("Writing paused for 509 ms at the fault"),
         "{said}"
     );
     outcome.analysis.partitions[0].longest_gap = Some(Gap {
@@ -176,7 +176,7 @@ fn the_pause_at_the_blow_comes_first_and_a_longer_one_says_where_it_was() {
     });
     let said = outcome.sentence();
     assert!(
-        said.ends_with("509 ms when a node was struck, and for 900 ms at 2.0 s (partition 0)"),
+        said.ends_with("509 ms at the fault, and for 900 ms at 2.0 s (partition 0)"),
         "{said}"
     );
     let page = page(&outcome);
@@ -222,7 +222,7 @@ fn a_node_that_has_not_come_back_is_in_verdict_and_exit_code() {
     outcome.not_healed = Some("node 2 has not come back in sync".to_owned());
     assert_eq!(outcome.exit(), Exit::Unhealthy);
     let sentence = outcome.sentence();
-    assert!(sentence.starts_with("NOT HEALED: node 2"), "{sentence}");
+    assert!(sentence.starts_with("NOT RECOVERED: node 2"), "{sentence}");
     assert_eq!(
         outcome.to_json()["notHealed"],
         "node 2 has not come back in sync"

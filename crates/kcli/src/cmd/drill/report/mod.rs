@@ -61,7 +61,7 @@ fn page(outcome: &Outcome) -> Page {
         .table(fields::events(&outcome.strikes).table(shown_events(outcome)))
         .title("partitions")
         .table(partitions.table(by_gap(outcome)))
-        .title("milliseconds from handing over to")
+        .title("latency in ms")
         .table(latencies(outcome));
     if let Ok(verdict) = &outcome.verdict {
         page = page.title("read back").facts(verdict_facts(verdict));
@@ -84,7 +84,7 @@ pub(super) fn verdict_facts(verdict: &Verdict) -> Vec<(&'static str, Cell)> {
         ("moved", bad(verdict.moved)),
         ("vanished", bad(verdict.vanished)),
         (
-            "unanswered, yet there",
+            "written but not acknowledged",
             Cell::from(verdict.unacknowledged_found.to_string()),
         ),
     ]

@@ -110,8 +110,8 @@ impl Mark {
 fn marks(outcome: &Outcome) -> Vec<Mark> {
     let marks = outcome.analysis.timeline.iter().filter_map(|event| {
         let (class, label) = match &event.what {
-            What::Struck { node, .. } => ("bad", format!("node {node} struck")),
-            What::Restored { node } => ("good", format!("node {node} brought back")),
+            What::Struck { node, .. } => ("bad", format!("fault on node {node}")),
+            What::Restored { node } => ("good", format!("node {node} restored")),
             What::FirstError { .. } => ("warn", "first error".to_owned()),
             What::LastAck { .. } => ("plain", "last ack".to_owned()),
             What::FirstAck { .. } => ("good", "first ack".to_owned()),
@@ -180,7 +180,7 @@ pub(super) fn overview(outcome: &Outcome) -> String {
     push(
         &mut out,
         format_args!(
-            r#"<path class="sent" d="{sent}"><title>handed over in {width_ms:.0} ms</title></path>"#
+            r#"<path class="sent" d="{sent}"><title>sent in {width_ms:.0} ms</title></path>"#
         ),
     );
     for (count, at) in [(highest, top), (0, bottom)] {
@@ -200,7 +200,7 @@ pub(super) fn overview(outcome: &Outcome) -> String {
     push(
         &mut out,
         format_args!(
-            r#"<text class="tick" x="{LEFT}" y="{:.0}">bars: acknowledged, line: handed over, each per {width_ms:.0} ms</text></svg>"#,
+            r#"<text class="tick" x="{LEFT}" y="{:.0}">bars: acknowledged, line: sent, each per {width_ms:.0} ms</text></svg>"#,
             bottom + 35.0
         ),
     );
