@@ -26,4 +26,4 @@ services:
 x-expect:
   outside: localhost:9092
   inside: broker:29092
-  says: nothing here needs ZooKeeper
+  says: does not need ZooKeeper

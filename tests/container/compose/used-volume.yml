@@ -18,4 +18,4 @@ volumes:
 x-expect:
   outside: localhost:9092
   data: /var/lib/kafka/data/raudal
-  says: has data of Apache Kafka
+  says: contains Apache Kafka data

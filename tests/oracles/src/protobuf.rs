@@ -145,7 +145,7 @@ pub(crate) fn compare_records(rng: &mut Rng, agreements: &mut Agreements) -> Out
         );
         // prost-reflect does not look at the wire type of a map's entry.
         let is_wrong_entry =
-            |map: &&str| is_refused_for(&checked, &format!("{map}: it has another type"));
+            |map: &&str| is_refused_for(&checked, &format!("{map}: it has the wrong type"));
         if message.is_ok() && MAPS.iter().any(is_wrong_entry) {
             continue;
         }

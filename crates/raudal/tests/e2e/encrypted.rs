@@ -63,10 +63,10 @@ async fn clients_produce_and_consume_over_tls_while_the_certificate_changes() {
     assert_eq!(produce(&former, "verde").await, 0);
 
     certify(dir.path(), "second.pem");
-    server.wait_for("new connections get the new certificate");
+    server.wait_for("reloaded the certificate");
     let refused = connect(&server, &issuer("first.pem")).await;
     let refused = refused.expect_err("the issuer is another one").to_string();
-    assert!(refused.contains("but another key"), "{refused}");
+    assert!(refused.contains("but a different key"), "{refused}");
     let client = connect(&server, &issuer("second.pem"))
         .await
         .expect("connected");

@@ -26,7 +26,7 @@ fn a_wrong_configuration_names_key_value_and_remedy() {
         ),
         (
             "zookeeper.connect=localhost:2181\n",
-            &["zookeeper.connect=localhost:2181", "take the"],
+            &["zookeeper.connect=localhost:2181", "remove the"],
         ),
         (
             "listeners=PLAINTEXT//:9092\n",
@@ -42,7 +42,7 @@ fn a_wrong_configuration_names_key_value_and_remedy() {
         ),
         (
             "advertised.listeners=PLAINTEXT://0.0.0.0:9092\n",
-            &["0.0.0.0", "nobody can connect"],
+            &["0.0.0.0", "clients cannot connect"],
         ),
         ("node.id=1\nbroker.id=2\n", &["node.id=1", "broker.id is 2"]),
         (

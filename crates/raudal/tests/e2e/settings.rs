@@ -79,7 +79,7 @@ fn a_container_is_configured_as_kafkas_own_image_is() {
     let server = spawn(&dir, &[], &variables);
     assert_eq!(server.started["cluster_id"], "my-cluster");
     for (what, count) in [
-        ("nothing here needs ZooKeeper", 1),
+        ("does not need ZooKeeper", 1),
         ("follows from KAFKA_ADV", 1),
         ("KAFKA_", 2),
     ] {
@@ -114,7 +114,7 @@ fn a_value_that_another_one_outvotes_is_named() {
     assert_eq!(Server::start(dir.path(), &[file]).stop(), 0);
     let file = write(dir.path(), &format!("{text}min.insync.replicas=2\n"));
     let server = Server::start(dir.path(), &[file]);
-    let is_named = |line: &String| line.contains("the file says 2, but the whole cluster");
+    let is_named = |line: &String| line.contains("the file sets 2, but the cluster-wide");
     assert!(server.log.iter().any(is_named), "{:?}", server.log);
     assert_eq!(server.stop(), 0);
 }

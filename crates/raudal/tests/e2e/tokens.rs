@@ -134,9 +134,9 @@ async fn a_token_names_the_user_whether_the_keys_are_in_a_file_or_on_a_web_serve
             matches!(refused, Err(Error::LoginRefused { .. })),
             "{refused:?}"
         );
-        let logged = server.wait_for("a client is refused");
+        let logged = server.wait_for("rejected a client");
         let reason = logged["reason"].as_str().unwrap_or_default();
-        assert!(reason.contains("it is not for kafka (aud)"), "{reason}");
+        assert!(reason.contains("(aud) does not include kafka"), "{reason}");
     }
 }
 
