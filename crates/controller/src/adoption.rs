@@ -33,7 +33,9 @@ impl Adopted {
         let records = rpc::batch::encode(metadata::snapshot_records(image));
         if records.len() > RECORDS_BYTES_MAX {
             let size = records.len();
-            let reason = format!("the metadata have {size} bytes, {RECORDS_BYTES_MAX} at most fit");
+            let reason = format!(
+                "the metadata take {size} bytes, more than the limit of {RECORDS_BYTES_MAX}"
+            );
             return Err(Error::Quorum(reason));
         }
         let (LeaderEpoch(epoch), offset) = end;

@@ -121,8 +121,9 @@ impl Controller {
         let is_alone = is_sole_voter && quorum_config.is_alone();
         if is_sole_voter && quorum_config.voters.is_empty() {
             tracing::warn!(
-                "this controller was formatted to join a cluster that exists, and its configuration names \
-                 no other controller; name them in controller.quorum.bootstrap.servers"
+                "this controller was formatted to join an existing cluster, but its \
+                 configuration names no other controller; list the controllers in \
+                 controller.quorum.bootstrap.servers"
             );
         }
         let dir = quorum_config.dir.clone();
@@ -323,7 +324,7 @@ async fn join(tasks: &TaskTracker) {
     // The tasks have been told to stop and do not wait for requests. The timeout only guards against a mistake in
     // them.
     if timeout(DRAIN_TIME * 4, tasks.wait()).await.is_err() {
-        tracing::warn!("a task of the controller did not stop in time");
+        tracing::warn!("a controller task did not stop in time");
     }
 }
 
@@ -339,9 +340,9 @@ async fn warn_of_others(quorum: &Quorum) {
         if addresses.len() > 1 {
             tracing::warn!(
                 controllers = addresses.join(","),
-                "the configuration names this controller alone, and there are others; name all of them in \
-                 controller.quorum.bootstrap.servers, or this node begins a cluster of its own if it ever \
-                 starts with an empty disk"
+                "the configuration names only this controller, but the quorum has others; list \
+                 all of them in controller.quorum.bootstrap.servers, or this node will create a \
+                 separate cluster if it ever starts with an empty disk"
             );
             return;
         }
@@ -353,7 +354,9 @@ async fn warn_of_others(quorum: &Quorum) {
 /// over.
 async fn or_abort(work: impl Future<Output = ()>) {
     if AssertUnwindSafe(work).catch_unwind().await.is_err() {
-        tracing::error!("the controller panicked; the process stops, because its state is suspect");
+        tracing::error!(
+            "the controller panicked; stopping the process because its state may be inconsistent"
+        );
         std::process::abort();
     }
 }

@@ -9,10 +9,11 @@ use crate::quorum::{OpenError, QuorumError, StopReason};
 pub enum Error {
     /// The store is missing although there was one, is damaged, or has lost its newest part.
     #[error(
-        "the metadata quorum's store in {} cannot be used: {reason}. This node must not vote with \
-         it, because it may have forgotten what it promised. If there are other voters: move the \
-         directory away, format this node as a new voter with a new directory id and add it to the \
-         quorum. If this was the only voter: restore the directory from a backup", dir.display()
+        "the metadata quorum's store in {} cannot be used: {reason}. This node must not vote \
+         with it, because it may have lost votes or log entries that it acknowledged. If there \
+         are other voters: move the directory away, format this node as a new voter with a new \
+         directory id and add it to the quorum. If this was the only voter: restore the \
+         directory from a backup", dir.display()
     )]
     LostStore {
         /// The store's folder, also if it is missing.
@@ -63,7 +64,7 @@ pub enum Error {
     #[error("{0}")]
     ReplacedDisk(String),
     /// Any other error.
-    #[error("the metadata quorum cannot go on: {0}")]
+    #[error("the metadata quorum has failed: {0}")]
     Quorum(String),
 }
 

@@ -17,9 +17,10 @@ pub(crate) fn warn_of_public_addresses(listeners: &[BoundListener]) {
     for address in open.flat_map(|it| public_addresses(it.address, own_addresses)) {
         tracing::warn!(
             %address,
-            "this controller listens on a public address, and every caller that reaches it can change the whole cluster; \
-             admit only nodes that show who they are: give the listener the protocol SSL with ssl.client.auth=required, or \
-             SASL_SSL; or have a firewall let only the cluster's own nodes through to that port (docs/network.md)"
+            "this controller listens on a public address without authentication, so anyone who \
+             can reach it can change the whole cluster; use mTLS (the protocol SSL with \
+             ssl.client.auth=required) or SASL_SSL on the listener, or restrict the port to the \
+             cluster's nodes with a firewall (docs/network.md)"
         );
     }
 }

@@ -49,7 +49,7 @@ pub(super) enum Misfit {
     #[error(transparent)]
     Image(#[from] ReplayError),
     /// The entry would be larger than a follower can take.
-    #[error("{0} more bytes of metadata are too many at a time")]
+    #[error("the metadata entry is too large to take {0} more bytes")]
     TooLarge(usize),
 }
 
@@ -143,7 +143,10 @@ impl Batch {
             return Err(Misfit::TooLarge(bytes));
         }
         let replayed = replay_more(&self.image, &records);
-        debug_assert!(replayed.is_ok(), "a decision does not fit: {replayed:?}");
+        debug_assert!(
+            replayed.is_ok(),
+            "a decision cannot be applied to the metadata image: {replayed:?}"
+        );
         let (image, _) = replayed?;
         self.image = image;
         self.offset = self.image.offset();

@@ -180,7 +180,7 @@ impl Engine {
             .and_then(|theirs| self.image_check.begin(broker, theirs, now));
         let check = comparison.map(Check::Image);
         let reason = match state.want_fence {
-            true => "it asks for that, as its disk is full",
+            true => "it requested fencing because its disk is full",
             false => "",
         };
         if let Err(error) = batch.record_for(decision.records, cause::of_reason(reason)) {
@@ -234,7 +234,7 @@ impl Engine {
         now: Now,
     ) {
         let Some(key) = ApiKey::from_wire(request.api_key) else {
-            let message = format!("no api has the key {}", request.api_key);
+            let message = format!("unknown API key {}", request.api_key);
             return answer(reply, Err(Refusal::Invalid(message)));
         };
         // What brokers ask for themselves has no user, and no quota.
@@ -437,7 +437,10 @@ fn heartbeat_refused(refusal: &HeartbeatRefusal) -> Refusal {
 fn not_recorded(error: &Misfit) -> Refusal {
     let code = match error {
         Misfit::Image(error) => {
-            tracing::error!(%error, "a decision does not fit the image it was made on");
+            tracing::error!(
+                %error,
+                "a decision cannot be applied to the metadata image it was made on"
+            );
             ErrorCode::UnknownServerError
         }
         Misfit::TooLarge(_) => ErrorCode::PolicyViolation,

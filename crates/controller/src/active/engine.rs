@@ -136,7 +136,8 @@ impl Engine {
         if !stall.is_zero() {
             tracing::warn!(
                 ?stall,
-                "the controller was suspended; no broker is fenced for its silence in that time"
+                "the controller was suspended; heartbeats missed during that time do not fence \
+                 brokers"
             );
             self.sessions.excuse(stall, now);
         }
@@ -236,7 +237,7 @@ impl Engine {
             if !balanced.is_empty() {
                 tracing::info!(
                     count = balanced.len(),
-                    "leaderships go to preferred replicas"
+                    "moving leadership to preferred replicas"
                 );
             }
             record(batch, balanced, "balancing leaders");
@@ -250,7 +251,11 @@ impl Engine {
 /// Adds a decision that answers no request.
 pub(super) fn record(batch: &mut Batch, records: Vec<MetadataRecord>, what: &str) {
     if let Err(error) = batch.record_for(records, cause::of_reason(what)) {
-        tracing::error!(%error, what, "a decision does not fit the image it was made on");
+        tracing::error!(
+            %error,
+            what,
+            "a decision cannot be applied to the metadata image it was made on"
+        );
     }
 }
 
@@ -274,9 +279,11 @@ pub(super) fn fence(
         ..cause::of_reason(why)
     };
     match batch.record_for(decision.records, cause) {
-        Ok(()) if is_leaving => tracing::info!(%broker, %epoch, "broker has left"),
+        Ok(()) if is_leaving => tracing::info!(%broker, %epoch, "broker has shut down"),
         Ok(()) => tracing::warn!(%broker, %epoch, why, "broker fenced"),
-        Err(error) => tracing::error!(%broker, %error, "fencing does not fit the image"),
+        Err(error) => {
+            tracing::error!(%broker, %error, "fencing cannot be applied to the metadata image")
+        }
     }
 }
 

@@ -107,12 +107,12 @@ impl Comparison {
         );
         let (offset, theirs) = (self.theirs.offset, self.theirs.hash);
         if ours == theirs {
-            tracing::debug!(%broker, offset, "a broker's metadata are the controller's");
+            tracing::debug!(%broker, offset, "a broker's metadata image matches the controller's");
         } else {
             tracing::error!(
                 %broker, offset, ours, theirs,
-                "a broker's metadata differ from the controller's: it may follow other leaders \
-                 than the rest of the cluster; restart it, and report this as a bug"
+                "a broker's metadata differ from the controller's: it may follow different \
+                 leaders than the rest of the cluster; restart it, and report this as a bug"
             );
         }
     }

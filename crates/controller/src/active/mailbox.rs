@@ -104,7 +104,7 @@ impl Mailbox {
     /// effect a little later.
     pub(crate) fn tell(&self, event: Event) {
         if self.send(event.into()).is_err() {
-            tracing::debug!("the controller's mailbox is full, a piece of news is dropped");
+            tracing::debug!("the controller's event queue is full; dropping an event");
         }
     }
 }

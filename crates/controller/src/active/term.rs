@@ -318,7 +318,7 @@ fn record_voters(
     if RaudalVersion::of(batch.image()).keeps_causes() {
         let records = changes.into_iter().map(Into::into).collect();
         if let Err(error) = batch.record_for(records, cause) {
-            tracing::warn!(%error, "a change of the voters is missing in the history");
+            tracing::warn!(%error, "cannot record a voter change in the event history");
         }
     }
     batch.answer_at_commit(reply, |_commit| Ok(()));

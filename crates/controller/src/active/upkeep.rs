@@ -110,9 +110,9 @@ impl Upkeep {
                 lost_count,
                 waiting_count,
                 ?examples,
-                "partitions are offline because no replica is known to hold all of their records; \
-                 bring back the broker that led last with its disk intact, or accept losses with an \
-                 unclean election"
+                "partitions are offline because no replica is known to hold all of their \
+                 records; restart their last leader with its disk intact, or accept data loss \
+                 with an unclean leader election"
             );
         } else if *waiting_count > 0 {
             tracing::warn!(

@@ -62,10 +62,10 @@ pub struct Evaluated {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The controller does not handle this API.
-    #[error("{0} is not decided by the controller")]
+    #[error("{0} requests are not handled by the controller")]
     NotAnAdminApi(ApiKey),
     /// The API does not have this version.
-    #[error("{key} has no version {version}")]
+    #[error("unsupported {key} version {version}")]
     UnsupportedVersion {
         /// The API.
         key: ApiKey,
@@ -83,7 +83,7 @@ pub enum Error {
         source: DecodeError,
     },
     /// The response cannot be encoded, which is a mistake of the controller.
-    #[error("the answer to a {key} request of version {version} cannot be written: {source}")]
+    #[error("cannot encode the response to a {key} request of version {version}: {source}")]
     Answer {
         /// The API.
         key: ApiKey,
@@ -223,7 +223,11 @@ fn encode<A: AdminApi>(version: i16, response: &A::Response) -> Result<Bytes, Er
         source,
     })?;
     if body.left_out() > 0 {
-        tracing::warn!(api = %key, left_out = body.left_out(), "a response is longer than clients read");
+        tracing::warn!(
+            api = %key,
+            left_out = body.left_out(),
+            "a response exceeds the size that clients accept and was truncated"
+        );
     }
     Ok(body.to_bytes())
 }

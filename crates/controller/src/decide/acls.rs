@@ -28,14 +28,15 @@ pub enum Refusal {
     #[error("{ACCESS_NEEDS}")]
     Level,
     /// The request would make too many rules.
-    #[error("One request can create no more than {RULES_MAX} ACLs. Send several.")]
+    #[error("Cannot create more than {RULES_MAX} ACLs in a single request. Split the request.")]
     TooMany,
     /// The request would remove too many rules.
     #[error("Cannot remove more than {RULES_MAX} ACLs in a single request. Use narrower filters.")]
     TooManyRemoved,
     /// The request has too many filters for this many rules.
     #[error(
-        "The filters are too many for so many ACLs. Send several requests, or name the resources."
+        "Too many filters for the number of ACLs in the cluster. Split the request, or name the \
+         resources."
     )]
     TooSlow,
     /// A number that stands for nothing, or only for something in filters.

@@ -89,7 +89,8 @@ pub enum Refusal {
     NullValue(Str),
     /// The operation is none of the four.
     #[error(
-        "Unknown config operation {number} for key {key}; 0 sets, 1 deletes, 2 appends, 3 subtracts."
+        "Unknown config operation {number} for key {key}; use 0 (SET), 1 (DELETE), 2 (APPEND) or \
+         3 (SUBTRACT)."
     )]
     UnknownOperation {
         /// The key.
@@ -116,7 +117,8 @@ pub enum Refusal {
     InvalidOfSubscription(Invalid),
     /// The cluster or the request has as many client metrics subscriptions as it may.
     #[error(
-        "A cluster has at most {max} subscriptions to client metrics, and a request names at most as many.",
+        "A cluster can have at most {max} client metrics subscriptions, and the same limit \
+         applies to a request.",
         max = SUBSCRIPTIONS_MAX
     )]
     TooManySubscriptions,

@@ -25,8 +25,8 @@ pub struct Activation {
 pub enum ActivationError {
     /// The metadata log belongs to another cluster.
     #[error(
-        "this node was formatted for cluster {formatted}, but the metadata log is that of cluster \
-         {log}; check metadata.log.dir and controller.quorum.voters"
+        "this node was formatted for cluster {formatted}, but the metadata log belongs to \
+         cluster {log}; check metadata.log.dir and controller.quorum.voters"
     )]
     ClusterId {
         /// The id in the node's `meta.properties`.
@@ -35,7 +35,7 @@ pub enum ActivationError {
         log: String,
     },
     /// The epoch has reached its maximum, after two billion elections.
-    #[error("the controller epoch {0} cannot grow any more")]
+    #[error("the controller epoch {0} has reached its maximum")]
     EpochsExhausted(i32),
 }
 

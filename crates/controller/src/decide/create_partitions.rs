@@ -37,7 +37,8 @@ pub enum Refusal {
     },
     /// Brokers find the partition of a group by the number of partitions, so it cannot change.
     #[error(
-        "The number of partitions of {0} cannot change: what brokers keep there would not be found again."
+        "The partition count of {0} cannot be changed: brokers would no longer find the state \
+         stored in this internal topic."
     )]
     Internal(Str),
     /// A group may still have an offset for a partition that the backup lacks. Its coordinator deletes that when it is

@@ -103,8 +103,9 @@ pub enum Reason {
     },
     /// The level moves groups to other partitions, but the groups of these partitions cannot move without a leader.
     #[error(
-        "Partitions {} of __consumer_offsets have no leader. Groups that they keep move to other partitions at this \
-         version, and would have no coordinator until then; start the brokers that have them first.",
+        "Partitions {} of __consumer_offsets have no leader. This version moves their groups to \
+         other partitions, and the groups would have no coordinator until then; start the \
+         brokers that host these partitions first.",
         list(.0)
     )]
     GroupsOffline(Vec<PartitionIndex>),
@@ -115,7 +116,7 @@ pub enum Reason {
     )]
     Downgrade,
     /// The cluster has records that lower levels do not know.
-    #[error("The cluster is at version {0} of this feature, from which there is no way back.")]
+    #[error("The cluster is at version {0} of this feature, which cannot be downgraded.")]
     Final(i16),
 }
 
@@ -129,7 +130,8 @@ fn missing(brokers: &[NodeId], controllers: &[NodeId]) -> String {
     let nodes: Vec<String> = brokers.chain(controllers).collect();
     let nodes = nodes.join(", ");
     format!(
-        "Not all nodes support this version, or say so; upgrade and start these first: {nodes}."
+        "Not all nodes have reported support for this version; upgrade and start these first: \
+         {nodes}."
     )
 }
 

@@ -14,7 +14,7 @@ pub enum HeartbeatRefusal {
     #[error("Broker ID {0} is not currently registered")]
     NotRegistered(NodeId),
     /// No process has registered with that id since the metadata were restored.
-    #[error("The metadata were restored from a backup, and broker {0} has to be started again")]
+    #[error("The metadata were restored from a backup, so broker {0} must be restarted")]
     Restored(NodeId),
     /// Another process has registered with that id since.
     #[error("Expected broker epoch {current}, but got broker epoch {given}")]

@@ -23,10 +23,10 @@ pub enum Refusal {
     #[error("{QUOTAS_NEED}")]
     Level,
     /// The request has too many limits.
-    #[error("One request can change no more than {LIMITS_MAX} quotas. Send several.")]
+    #[error("Cannot alter more than {LIMITS_MAX} quotas in a single request. Split the request.")]
     TooMany,
     /// The request has these clients, or one of their limits, more than once.
-    #[error("The request has {0} more than once")]
+    #[error("The request contains {0} more than once")]
     Twice(String),
     /// The request names neither users, nor client ids, nor addresses.
     #[error("Invalid empty client quota entity")]

@@ -25,7 +25,7 @@ pub enum Refusal {
     #[error("{ACCESS_NEEDS}")]
     Level,
     /// The request has too many users.
-    #[error("One request can change no more than {USERS_MAX} users. Send several.")]
+    #[error("Cannot alter more than {USERS_MAX} users in a single request. Split the request.")]
     TooMany,
     /// As in Kafka, also for different mechanisms.
     #[error("A user credential cannot be altered twice in the same request")]

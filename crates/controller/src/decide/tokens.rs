@@ -30,25 +30,28 @@ pub enum Refusal {
     #[error("{QUOTAS_NEED}")]
     Level,
     /// `delegation.token.secret.key` is not set.
-    #[error("the controller's file has no delegation.token.secret.key")]
+    #[error("delegation.token.secret.key is not set in the controller's configuration file")]
     Disabled,
     /// Only users can log in.
-    #[error("a principal is no User")]
+    #[error("the principal type must be User")]
     PrincipalType,
     /// There are too many.
-    #[error("there are {TOKENS_MAX} tokens, or {TOKENS_OF_ONE_MAX} of this user")]
+    #[error(
+        "the limit of {TOKENS_MAX} delegation tokens per cluster or {TOKENS_OF_ONE_MAX} per user \
+         has been reached"
+    )]
     TooMany,
     /// There are too many for one token.
-    #[error("a token has {RENEWERS_MAX} renewers at most")]
+    #[error("a delegation token can have at most {RENEWERS_MAX} renewers")]
     Renewers,
     /// No token has this password.
-    #[error("there is no such token")]
+    #[error("the delegation token was not found")]
     Unknown,
     /// It cannot be used any more.
-    #[error("the token has expired")]
+    #[error("the delegation token has expired")]
     Expired,
     /// It belongs to another user.
-    #[error("only its owner and its renewers can change a token")]
+    #[error("only the owner and the renewers of a delegation token can renew or expire it")]
     NotOwner,
 }
 

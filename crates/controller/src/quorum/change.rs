@@ -34,7 +34,7 @@ pub(crate) enum ChangeError {
     #[error("this node is not the active controller")]
     NotLeader,
     /// Another change was not finished in time.
-    #[error("another change of the voters is under way")]
+    #[error("another voter change is in progress")]
     Busy,
     /// The new voter does not have the log yet. It stays an observer.
     #[error("controller {0} has not caught up with the metadata log in time; is it running?")]
@@ -50,20 +50,21 @@ pub(crate) enum ChangeError {
     NotFound(NodeId, DirectoryId),
     /// It would misread what the cluster records.
     #[error(
-        "controller {0} does not support version {2} of {1}, at which the cluster is; upgrade it first"
+        "controller {0} does not support version {2} of {1}, which the cluster has finalized; \
+         upgrade it first"
     )]
     Outdated(NodeId, &'static str, i16),
     /// The quorum has no such member.
     #[error("Controller ID {0} is not currently registered.")]
     Unknown(NodeId),
     /// A voter is not forgotten.
-    #[error("controller {0} is a voter; take its vote first")]
+    #[error("controller {0} is a voter; remove it from the voters first")]
     Votes(NodeId),
     /// No voter would be left.
     #[error("controller {0} is the only voter")]
     LastVoter(NodeId),
     /// There is no room.
-    #[error("the quorum has {MEMBERS_MAX} members already")]
+    #[error("the quorum already has the maximum of {MEMBERS_MAX} members")]
     Full,
     /// This node has stopped.
     #[error("this controller has stopped: {0}")]
@@ -96,7 +97,7 @@ pub(super) async fn add_voter(
     introduce::check_what_it_serves(local, id, &node, deadline).await?;
     let voters = ChangeMembers::AddVoterIds(BTreeSet::from([raft_id]));
     commit(local, voters, deadline).await?;
-    tracing::info!(controller = id.0, "is a voter now");
+    tracing::info!(controller = id.0, "controller added to the voters");
     warn_about_number(local);
     Ok(())
 }
@@ -125,7 +126,7 @@ pub(super) async fn remove_voter(
     }
     let voters = ChangeMembers::RemoveVoters(BTreeSet::from([raft_id]));
     commit(local, voters, deadline).await?;
-    tracing::info!(controller = id.0, "is no voter any more");
+    tracing::info!(controller = id.0, "controller removed from the voters");
     warn_about_number(local);
     if raft_id == local.id() {
         step_down(local).await;
@@ -150,7 +151,7 @@ pub(super) async fn forget_observer(local: &Local, id: NodeId, deadline: Instant
     }
     let forgotten = ChangeMembers::RemoveNodes(BTreeSet::from([raft_id]));
     commit(local, forgotten, deadline).await?;
-    tracing::info!(controller = id.0, "is forgotten");
+    tracing::info!(controller = id.0, "controller removed from the quorum");
     Ok(())
 }
 
@@ -182,16 +183,24 @@ pub(super) async fn on_wish(local: &Local, id: NodeId, node: VoterNode, wants_vo
             tracing::debug!(
                 controller = id.0,
                 address = node.address,
-                "does not answer there"
+                "controller does not respond at its address"
             );
             return;
         }
     }
     if known != Some(&node) {
         match observe(local, &membership, raft_id(id), node.clone(), deadline).await {
-            Ok(()) => tracing::info!(controller = id.0, address = node.address, "is known"),
+            Ok(()) => tracing::info!(
+                controller = id.0,
+                address = node.address,
+                "controller registered with the quorum"
+            ),
             Err(error) => {
-                tracing::debug!(controller = id.0, %error, "cannot be taken in yet");
+                tracing::debug!(
+                    controller = id.0,
+                    %error,
+                    "cannot add the controller as an observer yet"
+                );
                 return;
             }
         }
@@ -201,7 +210,7 @@ pub(super) async fn on_wish(local: &Local, id: NodeId, node: VoterNode, wants_vo
         && !is_voter
         && let Err(error) = add_voter(local, id, node, deadline).await
     {
-        tracing::debug!(controller = id.0, %error, "cannot vote yet");
+        tracing::debug!(controller = id.0, %error, "cannot add the controller as a voter yet");
     }
 }
 
@@ -214,7 +223,7 @@ pub(super) async fn tidy(local: &Local, leads_since: Instant) -> Result<()> {
     };
     let membership = leaders_membership(local)?;
     if let [_, .., goal] = &membership.get_joint_config()[..] {
-        tracing::info!(voters = ?goal, "finishing a change of the voters");
+        tracing::info!(voters = ?goal, "completing a voter change");
         let voters = ChangeMembers::ReplaceAllVoters(goal.clone());
         return commit(local, voters, deadline).await;
     }
@@ -226,7 +235,7 @@ pub(super) async fn tidy(local: &Local, leads_since: Instant) -> Result<()> {
     if gone.is_empty() {
         return Ok(());
     }
-    tracing::info!(controllers = ?gone, "observers of the quorum are gone");
+    tracing::info!(controllers = ?gone, "removing inactive observers from the quorum");
     commit(local, ChangeMembers::RemoveNodes(gone), deadline).await
 }
 
@@ -241,7 +250,11 @@ pub(super) async fn step_down(local: &Local) {
     let others = membership.voter_ids().filter(|id| *id != local.id());
     let successor = others.max_by_key(|id| progress.get(id).copied().flatten());
     let successor = successor.map(node_id);
-    tracing::info!(term = vote.leader_id.term, ?successor, "stepping down");
+    tracing::info!(
+        term = vote.leader_id.term,
+        ?successor,
+        "resigning as quorum leader"
+    );
     local
         .contact
         .lost(contact::key(&vote), Loss::Resigned { successor });
@@ -341,7 +354,8 @@ fn warn_about_number(local: &Local) {
         tracing::warn!(
             voters = count,
             survives,
-            "an even number of voters survives no more failures than one voter less"
+            "an even number of voters tolerates no more failures than a quorum with one voter \
+             fewer"
         );
     }
 }

@@ -245,7 +245,7 @@ async fn ask_one(local: &Local, vote: Vote, id: u64, node: &VoterNode) -> bool {
     match timeout(patience, client.pre_vote(request)).await {
         Ok(Ok(reply)) => reply.into_inner().granted,
         Ok(Err(status)) => {
-            tracing::debug!(voter = id, %status, "would not say whether it would vote");
+            tracing::debug!(voter = id, %status, "pre-vote request failed");
             false
         }
         Err(_elapsed) => false,

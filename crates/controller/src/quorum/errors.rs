@@ -26,13 +26,14 @@ pub(crate) enum QuorumError {
 pub(crate) enum StopReason {
     /// The disk that votes under this node's id is another one.
     #[error(
-        "controller {node_id} votes with directory id {voter}, and the metadata directory of this \
-         node has directory id {own}: its disk was wiped or replaced, or another node has the same \
-         node.id. It must not vote, because it may have forgotten what it promised. To replace it, \
-         take the former voter out and let this node in: kcli quorum remove-voter {node_id} \
-         --directory-id {voter} (or kafka-metadata-quorum remove-controller --controller-id {node_id} \
-         --controller-directory-id {voter}), start this node again, and then kcli quorum add-voter \
-         {node_id} --endpoint CONTROLLER://{address} (or kafka-metadata-quorum add-controller)"
+        "controller {node_id} votes with directory id {voter}, and the metadata directory of \
+         this node has directory id {own}: its disk was wiped or replaced, or another node has \
+         the same node.id. It must not vote, because it may have lost votes or log entries that \
+         it acknowledged. To replace the former voter with this node, run kcli quorum \
+         remove-voter {node_id} --directory-id {voter} (or kafka-metadata-quorum \
+         remove-controller --controller-id {node_id} --controller-directory-id {voter}), start \
+         this node again, and then run kcli quorum add-voter {node_id} --endpoint \
+         CONTROLLER://{address} (or kafka-metadata-quorum add-controller)"
     )]
     ReplacedDisk {
         /// This node.

@@ -96,7 +96,11 @@ async fn follow(local: &Local, leader: &Leader) -> Never {
             Ok(Heard::Beats) => RETRY_PAUSE,
             Ok(Heard::Nothing) => FORGOTTEN_PAUSE,
             Err(status) => {
-                tracing::debug!(leader = leader.id, %status, "no signs of life from the leader");
+                tracing::debug!(
+                    leader = leader.id,
+                    %status,
+                    "no heartbeats from the quorum leader"
+                );
                 RETRY_PAUSE
             }
         };
@@ -130,7 +134,8 @@ async fn listen(local: &Local, leader: &Leader) -> Result<Heard, Status> {
         .client(leader.id, &leader.node.address, Lane::Signs);
     let opening = client.follow(ReceiverStream::new(requests));
     let opened = timeout(OPEN_TIMEOUT, opening).await;
-    let opened = opened.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer in time")))?;
+    let opened =
+        opened.unwrap_or_else(|_| Err(Status::deadline_exceeded("the request timed out")))?;
     let mut beats: Streaming<wire::Beat> = opened.into_inner();
     let mut heard = Heard::Nothing;
     while let Some(beat) = beats.message().await? {

@@ -72,7 +72,7 @@ pub(super) fn answer(
 ) -> Result<wire::IntroduceResponse, Status> {
     let directory_id = directory_id_from_wire(&request.directory_id).map_err(|e| malformed(&e))?;
     let Ok(sender) = u64::try_from(request.node_id) else {
-        return Err(Status::invalid_argument("a node id is never negative"));
+        return Err(Status::invalid_argument("a node id must not be negative"));
     };
     let metrics = local.metrics().borrow().clone();
     let membership = metrics.membership_config.membership();
@@ -207,8 +207,9 @@ pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome,
             if !std::mem::replace(&mut is_told, true) {
                 tracing::warn!(
                     %controller,
-                    "a controller knows the quorum already, and none leads; this one has an empty \
-                     metadata directory and waits for those that hold the metadata log"
+                    "another controller reports an existing quorum that has no leader; this \
+                     controller has an empty metadata directory and waits for the controllers \
+                     that hold the metadata log"
                 );
             }
         } else if is_majority(&all, &founders) {
@@ -241,7 +242,8 @@ pub(super) async fn find_out_what_is_lost(local: &Local, config: &QuorumConfig) 
                 tracing::warn!(
                     %had,
                     has = has.map_or_else(|| "nothing".to_owned(), |id| id.to_string()),
-                    "the disk of this controller was set back; it gets again from the others what it has lost"
+                    "this controller's disk was rolled back; fetching the lost entries from the \
+                     other controllers"
                 );
             }
             local.standing.remember(had);

@@ -184,7 +184,7 @@ async fn reign(local: &Local, vote: Vote) -> Result<(), Fatal<u64>> {
         } else {
             tracing::warn!(
                 term = vote.leader_id.term,
-                "no majority of the voters follows any more; stepping down"
+                "lost contact with the majority of the voters; resigning as quorum leader"
             );
             local
                 .contact

@@ -81,7 +81,7 @@ impl LogStore {
     async fn submit(&self, operation: Operation) -> io::Result<()> {
         let (done, finished) = oneshot::channel();
         self.store.submit(operation, report(done));
-        let died = |_| Err(io::Error::other("the thread of the store died"));
+        let died = |_| Err(io::Error::other("the store's writer thread has died"));
         finished.await.unwrap_or_else(died)
     }
 }

@@ -90,7 +90,7 @@ impl Peer {
     fn off_record(&self) -> Option<Unreachable> {
         let is_on_record = self.node.directory_id != DirectoryId::ZERO;
         (!is_on_record && *self.own.is_founded.borrow()).then(|| {
-            let error = AnyError::error("the directory id of the voter is not on record yet");
+            let error = AnyError::error("the voter's directory id is not recorded yet");
             Unreachable::new(&error)
         })
     }
@@ -137,10 +137,21 @@ impl Peer {
         let peer = self.clone();
         self.own.tasks.spawn(async move {
             let controller = peer.target;
-            tracing::warn!(controller, %upto, "the disk of a controller was set back; it gets again what it has lost");
+            tracing::warn!(
+                controller,
+                %upto,
+                "a controller's disk was rolled back; resending the entries it has lost"
+            );
             match peer.refill(vote, upto).await {
-                Ok(()) => tracing::info!(controller, "has all of the log again"),
-                Err(error) => tracing::debug!(controller, %error, "does not have all of the log yet"),
+                Ok(()) => tracing::info!(
+                    controller,
+                    "controller has recovered the whole metadata log"
+                ),
+                Err(error) => tracing::debug!(
+                    controller,
+                    %error,
+                    "controller has not recovered the whole metadata log yet"
+                ),
             }
             peer.own.followers.end_refill(controller);
         });
@@ -158,7 +169,7 @@ impl Peer {
             let last = entries.last().map(|entry| entry.log_id).or(before);
             let first = entries.first().map_or(next, |first| first.log_id.index);
             if first != next || (entries.is_empty() && before < Some(upto)) {
-                return Err(Status::aborted("the log has changed meanwhile"));
+                return Err(Status::aborted("the log has changed in the meantime"));
             }
             let request = AppendEntriesRequest {
                 vote,
@@ -259,7 +270,9 @@ impl RaftNetwork<TypeConfig> for Peer {
                 let stored = followers.stored(self.target, term);
                 if let Some(stored) = stored.filter(|stored| Some(*stored) >= before) {
                     self.give_again(vote, stored);
-                    let error = AnyError::error("it gets again what its disk has lost");
+                    let error = AnyError::error(
+                        "the voter is still recovering entries that its disk has lost",
+                    );
                     return Err(RPCError::Unreachable(Unreachable::new(&error)));
                 }
             }
@@ -293,7 +306,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             sent = tokio::time::timeout(SNAPSHOT_TIMEOUT, sending) => sent,
             closed = cancel => return Err(StreamingError::Closed(closed)),
         };
-        let sent = sent.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer in time")));
+        let sent = sent.unwrap_or_else(|_| Err(Status::deadline_exceeded("the request timed out")));
         match sent {
             Ok(answer) => {
                 if answer == vote {

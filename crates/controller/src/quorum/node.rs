@@ -58,10 +58,10 @@ pub(crate) struct Quorum {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ProposeError {
     /// Another node leads, or none does. The entry may still be committed by the next leader.
-    #[error("this node no longer leads")]
+    #[error("this node is no longer the quorum leader")]
     NotLeader,
     /// The log had moved on: the entry is in the log and has no effect.
-    #[error("the entry got another place than it was decided for")]
+    #[error("the entry was appended at a different index than expected")]
     Void,
     /// This node has stopped, because it was told to or because its store failed.
     #[error("this node has stopped: {0}")]
@@ -520,7 +520,7 @@ impl Quorum {
         self.local.tasks.stop().await;
         self.store.close();
         if let Err(error) = self.local.raft.shutdown().await {
-            tracing::error!(%error, "raft did not stop in an orderly way");
+            tracing::error!(%error, "raft did not shut down cleanly");
         }
     }
 

@@ -47,7 +47,7 @@ impl Receiver {
                 Ok(head)
             }
             Some(wire::snapshot_part::Part::Head(_)) => Err(Status::invalid_argument(format!(
-                "a snapshot has at most {SNAPSHOT_BYTES_MAX} bytes"
+                "the snapshot exceeds the limit of {SNAPSHOT_BYTES_MAX} bytes"
             ))),
             _ => Err(malformed(&WireError::Missing("snapshot head"))),
         }
@@ -65,7 +65,9 @@ impl Receiver {
         let meta = meta.and_then(snapshot_meta_from_wire);
         let meta = meta.map_err(|e| malformed(&e))?;
         let Ok(_permit) = self.one_at_a_time.try_acquire() else {
-            return Err(Status::resource_exhausted("another snapshot is coming in"));
+            return Err(Status::resource_exhausted(
+                "another snapshot is being received",
+            ));
         };
         let data = collect(head.bytes, parts).await?;
         let snapshot: Snapshot<TypeConfig> = Snapshot {
@@ -83,15 +85,19 @@ async fn collect(bytes: u64, parts: &mut Streaming<wire::SnapshotPart>) -> Resul
     let mut data = Vec::with_capacity(room);
     while let Some(part) = next(parts).await? {
         let wire::snapshot_part::Part::Data(piece) = part else {
-            return Err(Status::invalid_argument("a second head"));
+            return Err(Status::invalid_argument("duplicate snapshot header"));
         };
         if (data.len() + piece.len()) as u64 > bytes {
-            return Err(Status::invalid_argument("more bytes than announced"));
+            return Err(Status::invalid_argument(
+                "the snapshot is larger than announced",
+            ));
         }
         data.extend_from_slice(&piece);
     }
     if (data.len() as u64) < bytes {
-        return Err(Status::invalid_argument("fewer bytes than announced"));
+        return Err(Status::invalid_argument(
+            "the snapshot is smaller than announced",
+        ));
     }
     Ok(data)
 }
@@ -99,7 +105,8 @@ async fn collect(bytes: u64, parts: &mut Streaming<wire::SnapshotPart>) -> Resul
 async fn next(
     parts: &mut Streaming<wire::SnapshotPart>,
 ) -> Result<Option<wire::snapshot_part::Part>, Status> {
-    let silent = |_elapsed| Status::deadline_exceeded("the sender has gone silent");
+    let silent =
+        |_elapsed| Status::deadline_exceeded("timed out waiting for the rest of the snapshot");
     let part = timeout(SILENCE_MAX, parts.message())
         .await
         .map_err(silent)??;

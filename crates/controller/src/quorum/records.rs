@@ -62,7 +62,7 @@ pub(super) async fn record_disks(local: &Local) -> Result<(), RecordError> {
     };
     match changed {
         Ok(_committed) => {
-            tracing::info!(voters = ?ids, "the voters' disks are on record");
+            tracing::info!(voters = ?ids, "recorded the directory ids of the voters");
             Ok(())
         }
         Err(RaftError::Fatal(error)) => Err(RecordError::Stopped(error.to_string())),
@@ -124,7 +124,7 @@ async fn keep_house(local: &Local, leads_since: Instant) -> ControlFlow<()> {
     }
     match change::tidy(local, leads_since).await {
         Err(ChangeError::Stopped(_)) => return ControlFlow::Break(()),
-        Err(error) => tracing::debug!(%error, "the membership cannot be tidied yet"),
+        Err(error) => tracing::debug!(%error, "cannot clean up the quorum membership yet"),
         Ok(()) => {}
     }
     ControlFlow::Continue(())

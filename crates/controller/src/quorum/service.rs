@@ -104,7 +104,7 @@ impl QuorumService {
     fn check_pulse(&self) -> Result<(), Status> {
         match self.local.pulse.is_alive() {
             true => Ok(()),
-            false => Err(Status::unavailable("this voter waits for its disk")),
+            false => Err(Status::unavailable("this voter is waiting for its disk")),
         }
     }
 
@@ -300,7 +300,6 @@ fn failed(error: &RaftError<u64>) -> Status {
 }
 
 fn does_not_vote_yet() -> Status {
-    let message =
-        "this voter has just started and does not know yet whether its disk has lost something";
+    let message = "this voter has just started and has not yet verified that its disk lost no data";
     Status::failed_precondition(message)
 }

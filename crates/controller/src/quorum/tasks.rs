@@ -59,5 +59,5 @@ impl Tasks {
 fn message(payload: &(dyn Any + Send)) -> String {
     let said = payload.downcast_ref::<String>().map(String::as_str);
     let said = said.or_else(|| payload.downcast_ref::<&str>().copied());
-    said.unwrap_or("no message").to_owned()
+    said.unwrap_or("no panic message").to_owned()
 }

@@ -26,7 +26,7 @@ pub(crate) enum WireError {
     #[error("an id has {0} bytes instead of 16")]
     IdLength(usize),
     /// A term or an index that no log reaches.
-    #[error("{0} is beyond every term and index")]
+    #[error("{0} is out of range for a term or an index")]
     TooFar(u64),
     /// Entries that do not follow each other.
     #[error("entry {0} does not follow the one before it")]

@@ -177,7 +177,7 @@ fn ten_thousand_rules_fit_into_a_request_and_one_more_does_not() {
     let mut cluster = Cluster::of(1);
     let rules = |count: u32| (0..count).map(|n| reads(&format!("topic-{n}"))).collect();
     let refused = cluster.create_acls(rules(10_001));
-    let text = "One request can create no more than 10000 ACLs. Send several.";
+    let text = "Cannot create more than 10000 ACLs in a single request. Split the request.";
     assert_eq!(
         refused,
         vec![error(ErrorCode::PolicyViolation, text); 10_001]

@@ -75,8 +75,8 @@ fn new_partitions_come_behind_the_old_ones_with_as_many_replicas() {
 fn where_groups_live_does_not_change() {
     let refused = error(
         ErrorCode::PolicyViolation,
-        "The number of partitions of __consumer_offsets cannot change: what brokers keep there would not \
-         be found again.",
+        "The partition count of __consumer_offsets cannot be changed: brokers would no longer \
+             find the state stored in this internal topic.",
     );
     let topics = vec![grow("__consumer_offsets", 3, None)];
     assert_eq!(answers(&cluster(), topics), [refused]);

@@ -184,7 +184,7 @@ fn the_next_level_of_our_own_begins_when_every_broker_and_every_controller_serve
     refused(
         &cluster,
         switch,
-        "Not all nodes support this version, or say so; upgrade and start these first: broker 3, \
+        "Not all nodes have reported support for this version; upgrade and start these first: broker 3, \
          controller 2, controller 7.",
     );
     // The first released version serves this level, too, so controllers that announce nothing do not prevent it.
@@ -205,7 +205,7 @@ fn a_level_of_our_own_never_goes_down_and_keeps_former_brokers_out() {
         refused(
             &cluster,
             (RAUDAL_VERSION, 1, kind),
-            "The cluster is at version 2 of this feature, from which there is no way back.",
+            "The cluster is at version 2 of this feature, which cannot be downgraded.",
         );
     }
     let mut former = registration(4);
@@ -279,7 +279,8 @@ fn groups_do_not_move_while_some_of_their_partitions_have_no_leader() {
     refused(
         &cluster,
         (RAUDAL_VERSION, 3, UPGRADE),
-        "Partitions 0, 2 of __consumer_offsets have no leader. Groups that they keep move to other partitions at this \
-         version, and would have no coordinator until then; start the brokers that have them first.",
+        "Partitions 0, 2 of __consumer_offsets have no leader. This version moves their groups to other \
+         partitions, and the groups would have no coordinator until then; start the brokers that \
+         host these partitions first.",
     );
 }

@@ -7,7 +7,8 @@ use crate::decide::testing::Cluster;
 const VALID: Edit<'_> = ("match", SET, Some("client_id=a"));
 
 fn too_many() -> Answer {
-    let message = "A cluster has at most 64 subscriptions to client metrics, and a request names at most as many.";
+    let message = "A cluster can have at most 64 client metrics subscriptions, and the \
+    same limit applies to a request.";
     error(ErrorCode::InvalidRequest, message)
 }
 

@@ -105,7 +105,7 @@ impl FileStore {
             let folders = folders.map(|folder| scope.spawn(move || disk.sync_dir(&folder)));
             let syncs: Vec<_> = files.chain(folders).collect();
             syncs.into_iter().try_for_each(|sync| {
-                let died = |_panic| Err(io::Error::other("a thread died"));
+                let died = |_panic| Err(io::Error::other("a thread panicked"));
                 sync.join().unwrap_or_else(died)
             })
         })?;
@@ -189,12 +189,12 @@ fn check_reach(recovered: &Recovered) -> Result<(), OpenError> {
     let snapshot = recovered.snapshot.as_ref().and_then(|s| s.meta.last_log_id);
     if index(snapshot) < index(recovered.purged) {
         let purged = recovered.purged.map_or(0, |id| id.index);
-        let message = format!("no snapshot covers the entries up to {purged}, which are gone");
+        let message = format!("no snapshot covers the purged entries up to {purged}");
         return Err(OpenError::Lost(message));
     }
     if index(recovered.committed) > index(recovered.last_log_id()).max(index(snapshot)) {
         let committed = recovered.committed.map_or(0, |id| id.index);
-        let message = format!("entry {committed}, which was committed, is gone");
+        let message = format!("committed entry {committed} is missing");
         return Err(OpenError::Lost(message));
     }
     Ok(())

@@ -45,7 +45,7 @@ pub(super) fn prepare(
     if written.is_err()
         && let Err(error) = disk.remove(&unfinished)
     {
-        tracing::warn!(%error, path = %unfinished.display(), "an unfinished file cannot be removed");
+        tracing::warn!(%error, path = %unfinished.display(), "cannot remove an incomplete file");
     }
     written
 }

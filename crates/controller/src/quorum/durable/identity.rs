@@ -32,7 +32,7 @@ impl Identity {
         };
         Self::parse(&bytes)
             .map(Some)
-            .ok_or_else(|| OpenError::Unreadable(format!("{FILE_NAME} makes no sense")))
+            .ok_or_else(|| OpenError::Unreadable(format!("{FILE_NAME} is malformed")))
     }
 
     pub(super) fn to_text(&self) -> String {

@@ -238,7 +238,7 @@ impl LogFile {
         let file = match files::prepare(&*self.disk, &self.path, &[records.bytes()]) {
             Ok(file) => file,
             Err(error) => {
-                tracing::warn!(%error, "the metadata log keeps its old file");
+                tracing::warn!(%error, "cannot rewrite the metadata log; keeping the old file");
                 // Tried again when the file has doubled.
                 self.needed_bytes = self.end;
                 return Ok(());
@@ -263,7 +263,9 @@ struct Read {
 
 fn read(file: &[u8]) -> Result<Read, String> {
     if !file.starts_with(MAGIC) {
-        return Err(format!("{FILE_NAME} is no log, or one of a newer version"));
+        return Err(format!(
+            "{FILE_NAME} is not a metadata log, or was written by a newer version"
+        ));
     }
     let (mut purged, mut entries) = (None, Vec::new());
     let (mut end, mut last) = (MAGIC.len(), crc32c::crc32c(MAGIC));
@@ -279,7 +281,7 @@ fn read(file: &[u8]) -> Result<Read, String> {
             ),
             VOID => {
                 let index = payload.try_into().map(u64::from_be_bytes);
-                let index = index.map_err(|_length| unreadable("it is cut".to_owned()))?;
+                let index = index.map_err(|_length| unreadable("it is truncated".to_owned()))?;
                 entries.retain(|entry: &Entry| entry.log_id.index < index);
             }
             PURGED => {
@@ -288,7 +290,11 @@ fn read(file: &[u8]) -> Result<Read, String> {
                 entries.retain(|entry| entry.log_id.index > log_id.index);
                 purged = purged.max(Some(log_id));
             }
-            kind => return Err(unreadable(format!("kind {kind} is of a newer version"))),
+            kind => {
+                return Err(unreadable(format!(
+                    "record type {kind} was written by a newer version"
+                )));
+            }
         }
         end += HEADER_BYTES + body.len();
         last = checksum;

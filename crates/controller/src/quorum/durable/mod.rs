@@ -137,10 +137,10 @@ impl Recovered {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum OpenError {
     /// It was there once and is gone.
-    #[error("the store is gone: {0} is missing")]
+    #[error("the store is incomplete: {0} is missing")]
     Missing(String),
     /// It is there, but not all that it is known to have held.
-    #[error("the store has lost its newest part: {0}")]
+    #[error("the store has lost its latest writes: {0}")]
     Lost(String),
     /// It cannot be read.
     #[error("the store cannot be read: {0}")]

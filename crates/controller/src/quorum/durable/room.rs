@@ -94,7 +94,7 @@ impl Room {
         bytes: u64,
         mut write: impl FnMut() -> io::Result<T>,
     ) -> io::Result<T> {
-        self.retry("a snapshot of the metadata", || {
+        self.retry("a metadata snapshot", || {
             let space = self.disk.space(&self.dir)?;
             match space.usable_bytes > bytes {
                 true => write(),
@@ -110,13 +110,17 @@ impl Room {
                 Err(error) if is_full(&error) && !self.is_closed.load(Ordering::Relaxed) => {
                     if !std::mem::replace(&mut has_waited, true) {
                         let dir = self.dir.display();
-                        tracing::error!(%dir, "no room left for {what}: it is written when there is");
+                        tracing::error!(
+                            %dir,
+                            "no disk space left for {what}; the write is retried until space is \
+                             available"
+                        );
                     }
                     park_timeout(RETRY_PAUSE);
                 }
                 written => {
                     if has_waited && written.is_ok() {
-                        tracing::info!("there is room for {what} again");
+                        tracing::info!("disk space is available for {what} again");
                     }
                     return written;
                 }
@@ -163,7 +167,7 @@ impl Room {
         let removed = self.disk.remove(&self.dir.join(FILE_NAME));
         tracing::warn!(
             dir = %self.dir.display(),
-            "the disk is full: the metadata log goes on in its reserve of {} MiB",
+            "the disk is full: the metadata log continues in its reserved space of {} MiB",
             RESERVE_BYTES >> 20
         );
         removed.is_ok()

@@ -101,7 +101,9 @@ fn load_newest(
     let damaged = |what: String| OpenError::Unreadable(format!("snapshot {newest}: {what}"));
     let snapshot = parse(bytes.into()).map_err(|error| damaged(error.to_string()))?;
     if file_name(&snapshot) != newest {
-        return Err(damaged("it is another one under this name".to_owned()));
+        return Err(damaged(
+            "its content does not match its file name".to_owned(),
+        ));
     }
     Ok(Some(snapshot))
 }
@@ -121,7 +123,7 @@ fn file_names(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<String>> {
 
 #[derive(Debug, thiserror::Error)]
 enum ParseError {
-    #[error("not a snapshot, or of a newer version")]
+    #[error("not a snapshot, or written by a newer version")]
     Foreign,
     #[error("it has {found} bytes instead of {expected}")]
     Length { expected: u64, found: u64 },

@@ -60,13 +60,13 @@ impl Mark {
     pub(super) fn check(&self, held: &Self) -> Result<(), OpenError> {
         if held.vote < self.vote {
             let (known, found) = (text(self.vote.as_ref()), text(held.vote.as_ref()));
-            let message = format!("it voted {known} and holds {found}");
+            let message = format!("its last vote was {known}, but it contains {found}");
             return Err(OpenError::Lost(message));
         }
         if held.last_log_id < self.last_log_id {
             let known = text(self.last_log_id.as_ref());
             let found = text(held.last_log_id.as_ref());
-            let message = format!("its last entry was {known} and is {found}");
+            let message = format!("its last entry was {known}, but is now {found}");
             return Err(OpenError::Lost(message));
         }
         Ok(())

@@ -127,7 +127,10 @@ impl Files {
         }
         let result = self.try_write(operations);
         if let Err(error) = &result {
-            tracing::error!(%error, "the quorum's store failed and takes no more");
+            tracing::error!(
+                %error,
+                "the metadata quorum's store failed and accepts no more writes"
+            );
             self.failure = Some(error.to_string());
         }
         result
@@ -200,7 +203,10 @@ impl Files {
             && self.log.is_worth_a_new_file()
             && let Err(error) = self.log.write_anew()
         {
-            tracing::error!(%error, "the quorum's store failed and takes no more");
+            tracing::error!(
+                %error,
+                "the metadata quorum's store failed and accepts no more writes"
+            );
             self.failure = Some(error.to_string());
         }
     }

@@ -63,7 +63,7 @@ pub(super) fn convert(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Resul
         files::replace(disk, &log, &[Records::whole(&contents).bytes()])?;
         tracing::info!(
             entries = contents.entries.len(),
-            "the metadata quorum's store has today's form now"
+            "the metadata quorum's store was migrated to the current format"
         );
     }
     disk.remove_dir(&store)?;
@@ -118,7 +118,7 @@ fn read_database(dir: &Path, identity: &Identity) -> Result<Recovered, OpenError
     // sled opens an emptied file as a new database.
     let owner = get(IDENTITY)?.ok_or_else(|| OpenError::Lost("it is empty".to_owned()))?;
     Identity::parse(&owner)
-        .ok_or_else(|| OpenError::Unreadable("its identity makes no sense".to_owned()))?
+        .ok_or_else(|| OpenError::Unreadable("its identity is malformed".to_owned()))?
         .check(identity)?;
     let purged = decode(PURGED, get(PURGED)?, log_id_from_wire)?;
     let mut entries = Entries::default();
@@ -149,7 +149,7 @@ fn decode<M: Message + Default, T>(
     let value = value.map(|value| from_wire(M::decode(&*value)?));
     value.transpose().map_err(|error: WireError| {
         let name = String::from_utf8_lossy(key);
-        OpenError::Unreadable(format!("its {name} makes no sense: {error}"))
+        OpenError::Unreadable(format!("its {name} is malformed: {error}"))
     })
 }
 
@@ -164,13 +164,13 @@ struct Entries {
 
 impl Entries {
     fn add_piece(&mut self, key: &[u8], bytes: &[u8]) -> Result<(), String> {
-        let (index, piece) = parse_key(key).ok_or_else(|| format!("strange key {key:02x?}"))?;
+        let (index, piece) = parse_key(key).ok_or_else(|| format!("unexpected key {key:02x?}"))?;
         if self.index != Some(index) {
             self.finish_entry()?;
             self.index = Some(index);
         }
         if piece != self.pieces {
-            return Err(format!("entry {index} lacks piece {}", self.pieces));
+            return Err(format!("entry {index} is missing chunk {}", self.pieces));
         }
         self.pieces += 1;
         self.bytes.extend_from_slice(bytes);
@@ -189,7 +189,7 @@ impl Entries {
         self.pieces = 0;
         let mut bytes = Bytes::from(std::mem::take(&mut self.bytes));
         if bytes.len() < HEADER_BYTES {
-            return Err(format!("entry {index} is cut"));
+            return Err(format!("entry {index} is truncated"));
         }
         let (length, checksum) = (bytes.get_u32(), bytes.get_u32());
         if bytes.len() != length as usize || crc32c::crc32c(&bytes) != checksum {
@@ -197,7 +197,10 @@ impl Entries {
         }
         let entry = decode_entry(bytes).map_err(|error| format!("entry {index}: {error}"))?;
         if entry.log_id.index != index {
-            return Err(format!("entry {index} says it is {}", entry.log_id.index));
+            return Err(format!(
+                "entry {index} contains the index {}",
+                entry.log_id.index
+            ));
         }
         self.whole.push(entry);
         Ok(())
