@@ -181,12 +181,13 @@ impl Keeper {
         let mut event = match from {
             Some(from) => {
                 let message = format!(
-                    "broker {id} has missed decisions before this; other brokers may know them"
+                    "broker {id} missed earlier metadata changes; other brokers may have their \
+                     events"
                 );
                 self.own(Code::EventsMissed, message, json!({ "since": from }))
             }
             None => {
-                let message = format!("broker {id} knows nothing from before this");
+                let message = format!("broker {id} has no events from before this point");
                 self.own(Code::HistoryBegun, message, json!({}))
             }
         };
@@ -238,12 +239,23 @@ impl Keeper {
 
     fn flush(&mut self) {
         if let count @ 1.. = std::mem::take(&mut self.line_count).saturating_sub(LINES_MAX) {
-            info!(target: "events", count, "more events are not in the log; kcli events has them");
+            info!(
+                target: "events",
+                count,
+                "further events were not logged; run kcli events to see them"
+            );
         }
         self.shared.of_partitions.take();
         if let count @ 1.. = self.shared.dropped.take() {
-            warn!(event = %Code::EventsMissed, count, "events came faster than they are kept");
-            let message = format!("{count} events or decisions came faster than they are kept");
+            warn!(
+                event = %Code::EventsMissed,
+                count,
+                "events arrived faster than they could be stored"
+            );
+            let message = format!(
+                "{count} events or metadata changes were dropped because they arrived faster \
+                 than they could be stored"
+            );
             self.on_local(self.own(Code::EventsMissed, message, json!({ "count": count })));
         }
         let now = self.clock.wall_ms();
@@ -301,9 +313,8 @@ impl Keeper {
             Ok((store, discarded)) => {
                 self.store = Some(store);
                 if let Some(reason) = discarded {
-                    warn!(event = %Code::HistoryBegun, %reason, "the store of events is begun anew");
-                    let message =
-                        "the former store of events was of no use, and is begun anew".to_owned();
+                    warn!(event = %Code::HistoryBegun, %reason, "recreating the event store");
+                    let message = "the event store was unusable and has been recreated".to_owned();
                     let event = self.own(Code::HistoryBegun, message, json!({}));
                     self.on_local(event.with_severity(Severity::Warning));
                 }
@@ -334,7 +345,7 @@ impl Keeper {
 
     fn on_failure(&mut self, error: &store::Error) {
         if !std::mem::replace(&mut self.has_unstored, true) {
-            warn!(%error, "events are not stored for now; the newest stay in memory");
+            warn!(%error, "cannot store events at the moment; the newest are kept in memory");
         }
         if self.store.is_some() && matches!(error, store::Error::NoRoom(_)) {
             return;

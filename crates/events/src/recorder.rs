@@ -52,7 +52,7 @@ struct Started {
 
 /// The keeper's thread is busy, waits for its disk, or has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the store of events is busy, or its disk does not answer")]
+#[error("the event store is busy, or its disk is not responding")]
 pub struct Unanswered;
 
 impl Recorder {
@@ -64,7 +64,7 @@ impl Recorder {
         let thread = std::thread::Builder::new().name("events".to_owned());
         match thread.spawn(move || keeper.run(&works)) {
             Ok(_unjoined) => drop(self.started.set(Started { queue, clock })),
-            Err(error) => warn!(%error, "no thread for events; none are kept"),
+            Err(error) => warn!(%error, "cannot start the event thread; no events will be stored"),
         }
     }
 

@@ -61,9 +61,9 @@ fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut To
             after.scram_credential(hash, name),
         );
         let (code, what) = match credentials {
-            (None, Some(_)) => (Code::UserCreated, "can log in with"),
-            (Some(_), None) => (Code::UserDeleted, "can no longer log in with"),
-            (before, after) if before != after => (Code::UserChanged, "has another password for"),
+            (None, Some(_)) => (Code::UserCreated, "credential created for"),
+            (Some(_), None) => (Code::UserDeleted, "credential deleted for"),
+            (before, after) if before != after => (Code::UserChanged, "credential changed for"),
             _ => continue,
         };
         let mechanism = Mechanism::Scram(hash).name();
@@ -104,19 +104,27 @@ fn tokens(before: &MetadataImage, after: &MetadataImage, told: &mut Told) {
                 "expiresAt": token.expires_ms,
                 "formerExpiresAt": former.map(|it| it.expires_ms),
             });
-            (format!("a token of {} {what}", token.owner), details)
+            (
+                format!("a delegation token of {} {what}", token.owner),
+                details,
+            )
         });
     };
     for token in before.tokens().filter(|it| after.token(&it.id).is_none()) {
-        add(Code::TokenDeleted, "has ended", token, None);
+        add(
+            Code::TokenDeleted,
+            "was revoked or has expired",
+            token,
+            None,
+        );
     }
     for token in after.tokens() {
         match before.token(&token.id) {
-            None => add(Code::TokenCreated, "is made", token, None),
+            None => add(Code::TokenCreated, "was created", token, None),
             Some(former) if former != token => {
                 add(
                     Code::TokenRenewed,
-                    "expires at another time",
+                    "has a new expiry time",
                     token,
                     Some(former),
                 );

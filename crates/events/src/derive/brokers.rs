@@ -27,7 +27,7 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
             (before, Some(after)) => registered(decision, before.map(|it| &**it), after, told),
             (_, None) => {
                 told.add(Code::BrokerUnregistered, Subject::Broker(id.0), || {
-                    let message = format!("broker {id} is removed from the cluster");
+                    let message = format!("broker {id} was removed from the cluster");
                     (message, json!({ "broker": id.0 }))
                 });
             }
@@ -49,7 +49,7 @@ fn controller(decision: &Decision<'_>, told: &mut Told) {
         || {
             let details =
                 json!({ "controller": id.0, "formerController": former, "epoch": elected.epoch });
-            (format!("controller {id} is the active one"), details)
+            (format!("controller {id} is the active controller"), details)
         },
     );
 }
@@ -99,7 +99,11 @@ fn registered(
 ) {
     let id = broker.id;
     if let Some(former) = former.filter(|it| !it.fenced) {
-        fenced(former, Some("its next process has registered"), told);
+        fenced(
+            former,
+            Some("a new process registered with its broker id"),
+            told,
+        );
     }
     let restart = decision
         .records
@@ -111,7 +115,7 @@ fn registered(
     let (restart, after) = match restart.unwrap_or_default() {
         _ if former.is_none() => ("first", ""),
         v1::Restart::Clean => ("clean", ""),
-        v1::Restart::ProcessCrash => ("processCrash", " after a crash of its process"),
+        v1::Restart::ProcessCrash => ("processCrash", " after a process crash"),
         v1::Restart::Lossy => (
             "machineCrash",
             ", and may lack records that were not flushed",
@@ -146,7 +150,7 @@ fn changed(
     }
     if after.in_controlled_shutdown && !before.in_controlled_shutdown {
         told.add(Code::BrokerStopping, about, || {
-            say("hands its partitions over to stop")
+            say("began a controlled shutdown")
         });
     }
     if before.fenced && !after.fenced {
@@ -155,7 +159,9 @@ fn changed(
     if after.fenced && !before.fenced {
         let lost_at = decision.cause.and_then(|cause| cause.lost_at_ms);
         if let Some(lost_at) = lost_at.filter(|_| !before.in_controlled_shutdown)
-            && let Some(event) = told.add(Code::BrokerLost, about, || say("is not heard any more"))
+            && let Some(event) = told.add(Code::BrokerLost, about, || {
+                say("lost contact with the controller")
+            })
         {
             event.at = lost_at.min(decision.at);
         }

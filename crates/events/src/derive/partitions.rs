@@ -67,7 +67,7 @@ impl Changed<'_> {
             None => {
                 let make = || {
                     (
-                        "no replica can lead".to_owned(),
+                        "no replica is eligible to become leader".to_owned(),
                         json!({ "formerLeader": former }),
                     )
                 };
@@ -98,7 +98,10 @@ impl Changed<'_> {
                         "isUnclean": is_unclean,
                         "reason": reason,
                     });
-                    (format!("broker {leader} leads{instead}{risk}"), details)
+                    (
+                        format!("broker {leader} is the leader{instead}{risk}"),
+                        details,
+                    )
                 });
                 if let Some(event) = event.filter(|_| is_unclean) {
                     event.severity = Severity::Error;
@@ -115,7 +118,7 @@ impl Changed<'_> {
         let removed: Vec<_> = removed.collect();
         if !removed.is_empty() {
             told.add(Code::IsrShrunk, self.about, || {
-                let message = format!("out of sync: {}; in sync: {}", list(&removed), list(isr));
+                let message = format!("left the ISR: {}; ISR: {}", list(&removed), list(isr));
                 (
                     message,
                     json!({ "isr": ids(isr), "removed": ids(&removed) }),
@@ -125,7 +128,7 @@ impl Changed<'_> {
         let added: Vec<_> = without(isr, &before.isr).collect();
         if !added.is_empty() {
             told.add(Code::IsrExpanded, self.about, || {
-                let message = format!("caught up: {}; in sync: {}", list(&added), list(isr));
+                let message = format!("joined the ISR: {}; ISR: {}", list(&added), list(isr));
                 (message, json!({ "isr": ids(isr), "added": ids(&added) }))
             });
         }
@@ -140,7 +143,7 @@ impl Changed<'_> {
             return;
         }
         let (code, what) = match after.is_reassigning() {
-            true => (Code::ReassignmentStarted, "begins to move"),
+            true => (Code::ReassignmentStarted, "reassignment started"),
             false => (Code::ReplicasChanged, "replicas"),
         };
         told.add(code, self.about, || {

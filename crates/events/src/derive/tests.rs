@@ -58,10 +58,10 @@ fn a_failover_is_told_from_the_loss_until_all_is_in_sync() {
     assert_eq!(
         lines(&fenced),
         [
-            "brokerLost broker/1: broker 1 is not heard any more",
+            "brokerLost broker/1: broker 1 lost contact with the controller",
             "brokerFenced broker/1: broker 1 is fenced: its process is gone",
-            "leaderElected partition/t-0: broker 2 leads instead of 1",
-            "isrShrunk partition/t-0: out of sync: 1; in sync: 2",
+            "leaderElected partition/t-0: broker 2 is the leader instead of 1",
+            "isrShrunk partition/t-0: left the ISR: 1; ISR: 2",
         ]
     );
     let times: Vec<_> = events(&fenced).iter().map(|it| it.at).collect();
@@ -116,7 +116,7 @@ fn a_move_is_told_with_its_beginning_and_its_end() {
     };
     assert_eq!(
         lines(&log.decide("User:ana", vec![begun.into()])),
-        ["reassignmentStarted partition/t-0: begins to move: 1,2 → 1,3"]
+        ["reassignmentStarted partition/t-0: reassignment started: 1,2 → 1,3"]
     );
     let ended = v1::PartitionChange {
         replicas: nodes(&[1, 3]),
@@ -129,7 +129,7 @@ fn a_move_is_told_with_its_beginning_and_its_end() {
         lines(&log.decide("", vec![ended.into()])),
         [
             "replicasChanged partition/t-0: replicas: 1,2 → 1,3",
-            "isrExpanded partition/t-0: caught up: 3; in sync: 1,3"
+            "isrExpanded partition/t-0: joined the ISR: 3; ISR: 1,3"
         ]
     );
 }
@@ -223,9 +223,9 @@ fn changes_of_access_are_told_without_any_secret() {
             "configChanged broker/default: listener.name.out.ssl.key.password: not set → [hidden]",
             "configChanged broker/default: ssl.key.password: not set → [hidden]",
             "aclCreated acl/User:ana: added: ALLOW User:ana from * READ on TOPIC t",
-            "userCreated user/ana: can log in with SCRAM-SHA-256",
+            "userCreated user/ana: credential created for SCRAM-SHA-256",
             "quotaChanged quota/user=ana: producer_byte_rate: not set → 1024",
-            "tokenCreated token/T: a token of User:ana is made",
+            "tokenCreated token/T: a delegation token of User:ana was created",
         ]
     );
     assert!(!json!(events(&entry)).to_string().contains("hunter2"));

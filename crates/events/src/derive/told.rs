@@ -47,7 +47,7 @@ impl Told {
     pub(super) fn finish(mut self) -> Vec<Event> {
         for (code, (_, count)) in self.counts {
             if count > 0 {
-                let message = format!("{count} more of the kind {code}");
+                let message = format!("{count} more {code} events");
                 let details = json!({ "code": code.name(), "count": count });
                 let about = Subject::Other("cluster", "");
                 let event = Event::new(Code::EventsSummarised, about, message, details);

@@ -35,7 +35,7 @@ impl From<sled::Error> for Error {
 
 impl From<serde_json::Error> for Error {
     fn from(error: serde_json::Error) -> Self {
-        Self::Damaged(format!("a value makes no sense: {error}"))
+        Self::Damaged(format!("a stored value is malformed: {error}"))
     }
 }
 

@@ -73,7 +73,7 @@ impl Folder {
             let attempt = match () {
                 () if opened.is_some() => Err(None),
                 () if attempt_count >= ATTEMPTS_MAX => {
-                    Err(Some(Error::Damaged("it has failed before".to_owned())))
+                    Err(Some(Error::Damaged("it failed earlier".to_owned())))
                 }
                 () => guarded(|| {
                     remove_unfinished(&path)?;

@@ -224,19 +224,19 @@ fn read_mark(db: &sled::Db, settings: &Settings) -> Result<Mark, Error> {
     };
     let mark: Mark = serde_json::from_slice(&mark)?;
     if mark.format != FORMAT {
-        return unfit("it is of another version");
+        return unfit("it has a different format version");
     }
     if mark.cluster_id != settings.cluster_id {
-        return unfit("it is of another cluster");
+        return unfit("it belongs to another cluster");
     }
     if mark.offset >= settings.registered_at {
-        return unfit("it is of another metadata log");
+        return unfit("it belongs to another metadata log");
     }
     if mark
         .too_small_bytes
         .is_some_and(|bytes| bytes < settings.retention_bytes)
     {
-        return unfit("it had no room for topics, and has more now");
+        return unfit("it was too small for topic history, and its size limit has been raised");
     }
     Ok(mark)
 }

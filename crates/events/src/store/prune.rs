@@ -43,7 +43,8 @@ impl Store {
             if self.folder.size_bytes(&self.db)? > bytes_max / 4 * 3 && self.keeps_topics() {
                 warn!(
                     key = "raudal.events.retention.bytes",
-                    "topics alone fill the store of events, and have no history until this is raised"
+                    "topic states alone fill the event store; topic history is disabled until \
+                     this setting is raised"
                 );
                 self.mark.too_small_bytes = Some(self.settings.retention_bytes);
                 self.rewrite((horizon, horizon), now)?;
