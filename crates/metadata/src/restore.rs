@@ -28,7 +28,7 @@ const ROOM: i32 = 1 << 24;
 
 /// A counter has no room left for another restore.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{counter} is {value} and cannot grow enough any more")]
+#[error("{counter} is {value} and cannot be increased far enough")]
 pub struct Exhausted {
     /// What counts.
     pub counter: &'static str,

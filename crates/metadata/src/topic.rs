@@ -148,10 +148,10 @@ pub enum InvalidPartition {
         list: &'static str,
     },
     /// The leader is out of sync.
-    #[error("leader {0} is not in the isr")]
+    #[error("leader {0} is not in the ISR")]
     LeaderOutOfSync(NodeId),
     /// A node is in sync and eligible at once.
-    #[error("node {0} is in the isr and in the elr")]
+    #[error("node {0} is in both the ISR and the ELR")]
     InSyncAndEligible(NodeId),
     /// The directories do not match the replicas.
     #[error("{directory_count} directories for {replica_count} replicas")]

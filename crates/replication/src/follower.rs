@@ -43,9 +43,9 @@ pub enum Refusal {
 impl fmt::Display for OpenRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Stale { current } => write!(f, "replaced by leader epoch {current}"),
-            Self::Behind { current } => write!(f, "only leader epoch {current} is known here"),
-            Self::Stopped => f.write_str("out of service"),
+            Self::Stale { current } => write!(f, "fenced by leader epoch {current}"),
+            Self::Behind { current } => write!(f, "the latest known leader epoch is {current}"),
+            Self::Stopped => f.write_str("the replica is offline"),
         }
     }
 }
@@ -54,7 +54,7 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherSession => f.write_str("the session was replaced"),
-            Self::OutOfTurn => f.write_str("not expected at this point"),
+            Self::OutOfTurn => f.write_str("unexpected message in the current state"),
             Self::NotAtLogEnd { log_end_offset } => {
                 write!(f, "the log ends at {log_end_offset}")
             }

@@ -166,19 +166,19 @@ pub enum RefusalReason {
         current: LeaderEpoch,
     },
     /// The follower has waited for its metadata to reach the leader epoch, but without success so far.
-    #[error("the follower's metadata have not reached the leader epoch")]
+    #[error("the follower's metadata have not reached the leader epoch yet")]
     Behind,
     /// According to the follower's metadata it has no replica of the partition.
-    #[error("the follower is no replica of the partition")]
+    #[error("the follower is not a replica of the partition")]
     NotReplica,
     /// The follower cannot write to its log.
-    #[error("the follower cannot write")]
+    #[error("the follower cannot write to its log")]
     Storage,
     /// The leader's messages do not continue the follower's log.
     #[error("the frame does not continue the follower's log")]
     Diverged,
     /// The follower lacks records that the leader seems to have. It requests that the leader check its files.
-    #[error("the follower lacks records")]
+    #[error("the follower is missing records")]
     Incomplete,
 }
 

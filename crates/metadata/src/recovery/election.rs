@@ -84,7 +84,8 @@ impl fmt::Display for RecoveryBlocker {
             ),
             Self::DataLost(ids) => write!(
                 f,
-                "{} may have had the only copy of some records, on a disk that was lost or set back",
+                "{} may have had the only copy of some records, on a disk that was lost or \
+                 rolled back",
                 named(ids)
             ),
             Self::LogsDiverge => f.write_str(

@@ -46,8 +46,8 @@ pub enum Misfit {
     UnknownKind,
     /// The record's version came with a newer version of the software.
     #[error(
-        "its version {version} is newer than {newest}, the newest this node knows; upgrade this node \
-         before finalizing newer features"
+        "its version {version} is newer than {newest}, the newest this node supports; upgrade \
+         this node before finalizing newer features"
     )]
     NewerVersion {
         /// The record's version.
@@ -83,7 +83,7 @@ pub enum Misfit {
     #[error("there is no topic named {0}")]
     UnknownTopic(String),
     /// The name or the id is taken.
-    #[error("topic {name} with id {id} exists already by name or by id")]
+    #[error("a topic with the name {name} or the id {id} already exists")]
     TopicExists {
         /// The name.
         name: String,
@@ -135,7 +135,7 @@ pub enum Misfit {
         given: i64,
     },
     /// The cluster has an id already, and an id never changes.
-    #[error("the cluster id is {current} already and cannot become {given}")]
+    #[error("the cluster id is already {current} and cannot be changed to {given}")]
     ClusterId {
         /// The id in the image.
         current: String,

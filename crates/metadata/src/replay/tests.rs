@@ -243,8 +243,7 @@ fn an_unknown_kind_and_a_newer_version_are_refused_by_name() {
     assert_eq!(error.index, 1);
     assert_eq!(
         error.to_string(),
-        "record 1 (NoOp) of the metadata entry at offset 0: its version 3 is newer than 0, the newest \
-         this node knows; upgrade this node before finalizing newer features"
+        "record 1 (NoOp) of the metadata entry at offset 0: its version 3 is newer than 0, the newest this node supports; upgrade this node before finalizing newer features"
     );
 }
 
