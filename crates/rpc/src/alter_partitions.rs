@@ -64,25 +64,25 @@ pub struct PartitionState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PartitionRefusal {
     /// There is no topic with that id.
-    #[error("there is no topic of that id")]
+    #[error("unknown topic id")]
     UnknownTopicId,
     /// The topic has no such partition.
     #[error("the topic has no such partition")]
     UnknownPartition,
     /// Another broker leads.
-    #[error("another broker leads the partition")]
+    #[error("another broker is the leader of the partition")]
     NotLeader,
     /// The leader epoch of the sender has been replaced.
-    #[error("the leader epoch has been replaced")]
+    #[error("the leader epoch is stale")]
     FencedLeaderEpoch,
     /// The sender has newer metadata than the controller.
-    #[error("the proposal is from the future of the controller")]
+    #[error("the request is based on newer metadata than the controller has")]
     Ahead,
     /// The partition has changed since the sender's partition epoch.
-    #[error("the partition epoch has been replaced")]
+    #[error("the partition epoch is stale")]
     StalePartitionEpoch,
     /// The proposal is not valid.
-    #[error("the proposal makes no sense")]
+    #[error("the proposed ISR change is invalid")]
     Invalid,
     /// A member is fenced, shutting down, or has registered again since it was in sync.
     #[error("broker {0} is fenced, shutting down or has registered again")]
@@ -157,7 +157,7 @@ pub(crate) fn request_from_wire(
 
 fn update_from_wire(update: wire::PartitionUpdate) -> Result<PartitionUpdate, InvalidRequest> {
     if update.isr.len().max(update.incomplete.len()) > MEMBERS_MAX {
-        return Err(invalid("the size of the isr"));
+        return Err(invalid("the size of the ISR"));
     }
     let topic_id = <[u8; 16]>::try_from(&update.topic_id[..]);
     let topic_id = topic_id.map_err(|_length| invalid("topic id"))?;
@@ -224,7 +224,7 @@ pub(crate) fn response_from_wire(
     if response.answers.len() != count {
         let given = response.answers.len();
         return Err(Error::Malformed(format!(
-            "{given} answers to {count} updates"
+            "{given} results for {count} updates"
         )));
     }
     response.answers.into_iter().map(answer_from_wire).collect()
@@ -234,7 +234,7 @@ fn answer_from_wire(answer: wire::PartitionAnswer) -> Result<PartitionAnswer, Er
     match answer.answer {
         Some(Answer::State(state)) => Ok(Ok(state_from_wire(state)?)),
         Some(Answer::Refusal(refusal)) => Ok(Err(refusal_from_wire(refusal)?)),
-        None => Err(Error::Malformed("an empty answer to an update".to_owned())),
+        None => Err(Error::Malformed("an empty result for an update".to_owned())),
     }
 }
 
@@ -265,7 +265,7 @@ fn refusal_from_wire(refusal: wire::PartitionRefusal) -> Result<PartitionRefusal
         Reason::Invalid => PartitionRefusal::Invalid,
         Reason::Ineligible => PartitionRefusal::Ineligible(NodeId(refusal.node_id)),
         Reason::Unspecified => {
-            return Err(Error::Malformed("a refusal without a reason".to_owned()));
+            return Err(Error::Malformed("an error without a reason".to_owned()));
         }
     })
 }

@@ -26,13 +26,13 @@ pub struct DirectoryAssignment {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryRefusal {
     /// There is no topic with that id.
-    #[error("there is no topic of that id")]
+    #[error("unknown topic id")]
     UnknownTopicId,
     /// The topic has no such partition.
     #[error("the topic has no such partition")]
     UnknownPartition,
     /// The sender has no replica of the partition.
-    #[error("the broker is no replica of the partition")]
+    #[error("the broker is not a replica of the partition")]
     NotReplica,
     /// The directory is missing, or the broker has not registered it.
     #[error("the broker has not registered the directory")]
@@ -104,7 +104,7 @@ pub(crate) fn response_from_wire(
 ) -> Result<Vec<DirectoryAnswer>, Error> {
     let given = response.results.len();
     if given != count {
-        let message = format!("{given} answers to {count} assignments");
+        let message = format!("{given} results for {count} assignments");
         return Err(Error::Malformed(message));
     }
     response.results().map(answer_from_wire).collect()
@@ -118,7 +118,7 @@ fn answer_from_wire(outcome: Outcome) -> Result<DirectoryAnswer, Error> {
         Outcome::NotReplica => Err(DirectoryRefusal::NotReplica),
         Outcome::UnknownDirectory => Err(DirectoryRefusal::UnknownDirectory),
         Outcome::Unspecified => {
-            let message = "an empty answer to an assignment".to_owned();
+            let message = "an empty result for an assignment".to_owned();
             return Err(Error::Malformed(message));
         }
     })

@@ -79,7 +79,7 @@ pub fn refuse_other_clusters(
 fn check(wanted: &str, own: &str) -> Result<(), Status> {
     match own {
         "" => Err(Status::unavailable(
-            "this controller does not know its cluster yet",
+            "this controller does not know its cluster id yet",
         )),
         own if own == wanted => Ok(()),
         own => Err(refused(

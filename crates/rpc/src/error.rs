@@ -8,7 +8,7 @@ use types::ErrorCode;
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Error {
     /// No controller accepted the request in time. It may have been carried out nevertheless.
-    #[error("no active controller answered within {waited:?}: {last}")]
+    #[error("no active controller responded within {waited:?}: {last}")]
     NoController {
         /// How long the call tried.
         waited: Duration,
@@ -16,7 +16,7 @@ pub enum Error {
         last: String,
     },
     /// The active controller refused the request.
-    #[error("the controller refused: {code}: {message}")]
+    #[error("the controller rejected the request: {code}: {message}")]
     Rejected {
         /// Kafka's error code.
         code: ErrorCode,
@@ -24,7 +24,7 @@ pub enum Error {
         message: String,
     },
     /// The answer violates the protocol: a bug, or bytes that were damaged on the way.
-    #[error("the controller sent an answer that makes no sense: {0}")]
+    #[error("the controller sent a malformed response: {0}")]
     Malformed(String),
 }
 

@@ -41,7 +41,7 @@ pub struct Move {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The request does not have this broker's token.
-    #[error("the caller is no broker of this cluster")]
+    #[error("the caller is not a broker of this cluster")]
     NotAllowed,
     /// The broker is busy, does not lead the former partition, is still loading it, or does not know the new level yet.
     #[error("{0}")]
@@ -128,7 +128,7 @@ pub enum Error {
     #[error("{0}")]
     Refused(String),
     /// The response ended before its last record.
-    #[error("the answer has {received} records of {total:?}")]
+    #[error("the response has {received} of {total:?} records")]
     CutOff {
         /// The number of records received.
         received: usize,

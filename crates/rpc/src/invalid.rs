@@ -2,7 +2,7 @@
 
 /// A request with an invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{field} makes no sense")]
+#[error("invalid {field}")]
 pub struct InvalidRequest {
     field: &'static str,
 }

@@ -81,7 +81,7 @@ impl Lag for Service {
         let token = Token::from_bytes(id(&request.token).ok_or_else(malformed)?);
         let positions: Option<_> = request.positions.iter().map(position).collect();
         let Some(ends) = self.leader.ends(token, positions.ok_or_else(malformed)?) else {
-            let reason = "the caller is no broker of this cluster";
+            let reason = "the caller is not a broker of this cluster";
             return Err(Status::permission_denied(reason));
         };
         Ok(Response::new(wire::EndsResponse { ends: ends.await }))
@@ -119,7 +119,7 @@ pub async fn ask(
         let answered = answer.into_inner().ends;
         if answered.len() != some.len() {
             return Err(format!(
-                "{} answers for {} positions",
+                "{} results for {} positions",
                 answered.len(),
                 some.len()
             ));

@@ -86,7 +86,10 @@ async fn only_a_broker_is_answered_and_only_by_the_leader() {
     .await;
     let refused = |reason: &str| Err(Error::Refused(reason.to_owned()));
     let stranger = ask(&connector, token(2), ASKED).await;
-    assert_eq!(stranger, refused("the caller is no broker of this cluster"));
+    assert_eq!(
+        stranger,
+        refused("the caller is not a broker of this cluster")
+    );
     let elsewhere = Move { former: 4, ..ASKED };
     assert_eq!(
         ask(&connector, token(1), elsewhere).await,

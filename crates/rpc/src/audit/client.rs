@@ -24,7 +24,7 @@ pub enum Error {
     #[error("the broker cannot be reached: {0}")]
     Unreachable(String),
     /// The broker's answer violates the protocol.
-    #[error("the broker sent an answer that makes no sense")]
+    #[error("the broker sent a malformed response")]
     Malformed,
 }
 

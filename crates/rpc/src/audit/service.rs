@@ -81,7 +81,7 @@ fn check<T>(request: &Request<T>) -> Result<(), Status> {
     match request.extensions().get::<Caller>() {
         Some(Caller { may_audit: true }) => Ok(()),
         _ => Err(Status::permission_denied(
-            "it audits only for super users, and those who may do ClusterAction on the cluster",
+            "audits require a super user or the ClusterAction permission on the cluster",
         )),
     }
 }

@@ -112,7 +112,7 @@ pub struct ChunkDigest {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The broker has no readable replica of the partition.
-    #[error("no replica of the partition can be read here")]
+    #[error("this broker has no readable replica of the partition")]
     Absent,
     /// The range is not, or no longer, between the log start offset and the high watermark.
     #[error("the range is outside of {log_start_offset}..{high_watermark}")]

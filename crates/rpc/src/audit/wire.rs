@@ -62,7 +62,7 @@ pub(super) fn range_from_wire(range: Option<&wire::Range>) -> Result<Range, Stat
 }
 
 pub(super) fn invalid(field: &str) -> Status {
-    Status::invalid_argument(format!("{field} makes no sense"))
+    Status::invalid_argument(format!("invalid {field}"))
 }
 
 pub(super) fn replica_to_wire(replica: &Replica) -> wire::Replica {

@@ -87,7 +87,7 @@ impl<'a> Attempts<'a> {
         let until = Instant::now() + self.try_timeout();
         timeout_at(until, ask)
             .await
-            .unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer in time")))
+            .unwrap_or_else(|_| Err(Status::deadline_exceeded("the request timed out")))
     }
 
     /// Chooses the next controller and waits for the pause, or returns why there is no further attempt.
@@ -148,7 +148,9 @@ impl<'a> Attempts<'a> {
     fn describe_failure(&self, status: &Status) -> String {
         let last = status.message();
         match &self.other_cluster {
-            Some(other) if other != last => format!("{last}; another controller said: {other}"),
+            Some(other) if other != last => {
+                format!("{last}; another controller responded: {other}")
+            }
             _ => last.to_owned(),
         }
     }

@@ -118,7 +118,11 @@ impl MetadataTail {
                     attempts = self.attempts(&pool);
                 }
                 Err(status) => {
-                    tracing::debug!(%status, next_offset = self.next_offset, "metadata tail broke");
+                    tracing::debug!(
+                        %status,
+                        next_offset = self.next_offset,
+                        "the metadata stream failed"
+                    );
                     self.restart();
                     attempts.on_failure(&status).await?;
                 }
@@ -157,10 +161,10 @@ impl MetadataTail {
         };
         let message = timeout(silence_max, open.events.message())
             .await
-            .map_err(|_elapsed| Status::deadline_exceeded("the metadata tail has gone silent"))??;
+            .map_err(|_elapsed| Status::deadline_exceeded("the metadata stream timed out"))??;
         let event = message
             .and_then(|m| m.event)
-            .ok_or_else(|| Status::unavailable("the metadata tail has ended"))?;
+            .ok_or_else(|| Status::unavailable("the metadata stream has ended"))?;
         let has_nothing_more = match &event {
             Event::Position(position) => position.high_watermark < self.next_offset,
             Event::Entries(_) | Event::Snapshot(_) => false,
@@ -171,7 +175,7 @@ impl MetadataTail {
         };
         match open.behind_since {
             Some(since) if since.elapsed() >= silence_max => Err(Status::unavailable(
-                "the controller has not learned for a while what the active one has",
+                "this controller has been lagging behind the active controller for too long",
             )),
             _ => Ok(event),
         }
@@ -233,7 +237,7 @@ impl MetadataTail {
             tracing::warn!(
                 first,
                 next_offset = self.next_offset,
-                "gap in the metadata tail"
+                "gap in the metadata stream"
             );
             self.restart();
             return Ok(());

@@ -131,7 +131,9 @@ impl Call {
         };
         self.give_window(kept);
         if taken.is_none() && matches!(self.end, Some(Ok(()))) && !self.messages.is_at_boundary() {
-            return Err(Status::internal("the stream ends within a message"));
+            return Err(Status::internal(
+                "the stream ended in the middle of a message",
+            ));
         }
         Ok(taken)
     }
@@ -229,7 +231,7 @@ impl Call {
                 false => UNACCEPTED_BYTES_MAX,
             };
             if header.len > len_max {
-                return Err(Status::internal("a frame is larger than any that we take"));
+                return Err(Status::internal("a frame exceeds the maximum frame size"));
             }
             if bytes.len() < HEADER_BYTES + header.len {
                 return Ok(());
@@ -241,7 +243,7 @@ impl Call {
 
     fn begin_data(&mut self, header: Header) -> Result<(), Status> {
         if header.len > self.frame_bytes_max || header.has(flag::PADDED) {
-            return Err(Status::internal("a DATA frame that we do not take"));
+            return Err(Status::internal("unexpected DATA frame"));
         }
         let is_call_stream = header.stream == STREAM;
         if is_call_stream {
@@ -252,7 +254,9 @@ impl Call {
             false => UNACCEPTED_BYTES_MAX,
         };
         if self.used_window > window_bytes {
-            return Err(Status::resource_exhausted("more DATA than was asked for"));
+            return Err(Status::resource_exhausted(
+                "DATA exceeds the flow control window",
+            ));
         }
         self.data = Some(Data {
             left_bytes: header.len,
@@ -283,7 +287,7 @@ impl Call {
         match header.kind {
             kind::SETTINGS if !header.has(flag::ACK) => return self.on_settings(payload),
             kind::PING if payload.len() != PING_BYTES => {
-                return Err(Status::internal("a ping of another size than pings have"));
+                return Err(Status::internal("a PING frame has an invalid size"));
             }
             kind::PING if !header.has(flag::ACK) => {
                 return self.answer(kind::PING, flag::ACK, CONNECTION, payload);
@@ -300,10 +304,12 @@ impl Call {
             }
             kind::GOAWAY => match payload.get(4..).and_then(frame::number) {
                 Some(NO_ERROR) => {}
-                code => self.end_with(Err(reset("the peer gives the connection up", code))),
+                code => self.end_with(Err(reset("the peer is closing the connection", code))),
             },
             kind::HEADERS => return self.on_headers(header, payload),
-            kind::CONTINUATION => return Err(Status::internal("headers in pieces")),
+            kind::CONTINUATION => {
+                return Err(Status::internal("fragmented headers are not supported"));
+            }
             // Frames that are unknown or not needed.
             _ => {}
         }
@@ -324,7 +330,7 @@ impl Call {
             false => UNACCEPTED_ANSWERS_MAX,
         };
         if self.answers_count > answers_max {
-            let reason = "the peer asks for answers and does not take them";
+            let reason = "the peer is not reading the responses that it requests";
             return Err(Status::resource_exhausted(reason));
         }
         self.outbox
@@ -345,7 +351,7 @@ impl Call {
 
     fn on_headers(&mut self, header: Header, payload: &[u8]) -> Result<(), Status> {
         if !header.has(flag::END_HEADERS) {
-            return Err(Status::internal("headers in pieces"));
+            return Err(Status::internal("fragmented headers are not supported"));
         }
         if header.stream != STREAM {
             let reason = REFUSED_STREAM.to_be_bytes();

@@ -102,7 +102,7 @@ impl State {
             }
             Some(given_up_at) if now < given_up_at => given_up_at,
             Some(_) => {
-                self.fail("the peer does not answer");
+                self.fail("the peer does not respond");
                 now + LONG
             }
         }

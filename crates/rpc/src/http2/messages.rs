@@ -78,7 +78,9 @@ impl Messages {
 
     fn prefix(&mut self) -> Result<usize, Status> {
         if self.bytes.get_u8() != 0 {
-            return Err(Status::unimplemented("messages are not compressed here"));
+            return Err(Status::unimplemented(
+                "compressed messages are not supported",
+            ));
         }
         let len = usize::try_from(self.bytes.get_u32()).unwrap_or(usize::MAX);
         if len > self.message_bytes_max {

@@ -38,7 +38,7 @@ pub(super) mod field {
 pub(super) enum Fault {
     #[error(transparent)]
     Protobuf(#[from] DecodeError),
-    #[error("a field is longer than what it stands in")]
+    #[error("a field is longer than the message that contains it")]
     Length,
     #[error("too many items in a message")]
     TooMany,

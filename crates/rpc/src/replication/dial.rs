@@ -29,13 +29,13 @@ pub type AckReceiver = Receiver<FollowerFrame>;
 #[derive(Debug, thiserror::Error)]
 pub enum DialError {
     /// The follower refused: its id or epoch differs from what the leader expects, or it does not want to follow now.
-    #[error("the follower refused: {0}")]
+    #[error("the follower rejected the connection: {0}")]
     Refused(String),
     /// There is no connection. `ConnectionRefused` means that no process listens there.
     #[error("the follower cannot be reached: {0}")]
     Unreachable(#[source] io::Error),
     /// The connection broke, or the follower did not answer, before it had accepted the stream.
-    #[error("the follower did not answer: {0}")]
+    #[error("the follower did not respond: {0}")]
     Failed(String),
     /// The follower's answer violates the protocol.
     #[error("malformed welcome: {0}")]
@@ -63,7 +63,9 @@ pub async fn dial(
     let welcomed = poll_fn(|cx| link.poll_next(cx, decode_follower));
     let first = timeout(config.connect_timeout, welcomed)
         .await
-        .map_err(|_elapsed| DialError::Failed("no welcome in time".to_owned()))?
+        .map_err(|_elapsed| {
+            DialError::Failed("timed out waiting for the welcome message".to_owned())
+        })?
         .map_err(|status| refused(&status))?;
     match first.and_then(|message| message.message) {
         Some(FromFollower::Welcome(_)) => Ok((frames, acks)),
@@ -97,7 +99,7 @@ fn poll_ack(link: &Link, cx: &mut Context<'_>) -> Poll<Result<FollowerFrame, Bro
     let message = message.map_err(|status| Broken::from_status(&status))?;
     Poll::Ready(match message.ok_or(Broken::Ended)?.message {
         Some(FromFollower::Frame(frame)) => Ok(convert::follower_frame_from_wire(frame)?),
-        Some(FromFollower::Welcome(_)) => Err(Malformed::Field("a second welcome").into()),
+        Some(FromFollower::Welcome(_)) => Err(Malformed::Field("duplicate welcome message").into()),
         None => Err(Malformed::Field("a message without content").into()),
     })
 }

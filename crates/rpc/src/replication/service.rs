@@ -145,7 +145,7 @@ impl Listener {
                     ));
                 }
                 // The connection broke before it was accepted.
-                Some(Err(error)) => tracing::debug!(%error, "a connection is not accepted"),
+                Some(Err(error)) => tracing::debug!(%error, "cannot accept a connection"),
                 None => break,
             }
         }
@@ -159,15 +159,15 @@ impl Others {
     fn take(&self, connection: Connection) {
         if connection.carries_only_replication() {
             return tracing::debug!(
-                "an HTTP/2 connection is closed: it has come to another listener"
+                "closing an HTTP/2 connection: it arrived on the wrong listener"
             );
         }
         let Ok(place) = Arc::clone(&self.free).try_acquire_owned() else {
-            return tracing::debug!("an HTTP/2 connection is closed: there are too many");
+            return tracing::debug!("closing an HTTP/2 connection: too many connections");
         };
         let connection = connection.holding(place).ending_after(OTHERS_IDLE_MAX);
         if let Err(error) = self.connections.try_send(connection) {
-            tracing::debug!(%error, "an HTTP/2 connection is closed");
+            tracing::debug!(%error, "an HTTP/2 connection was closed");
         }
     }
 }
@@ -197,7 +197,9 @@ async fn serve(
             (Method::Exchange, Some(callee)) => {
                 callee.admit(&link, &stop).await.map(Opened::Requests)
             }
-            (Method::Exchange, None) => Err(Status::unimplemented("no requests are served here")),
+            (Method::Exchange, None) => Err(Status::unimplemented(
+                "this listener does not serve inter-broker requests",
+            )),
         }
     };
     let mut keeping = pin!(link.keep(&config));
@@ -207,7 +209,11 @@ async fn serve(
         () = &mut keeping => return,
         _evicted = &mut eviction => return,
     };
-    let late = |_elapsed| Err(Status::deadline_exceeded("no hello in time"));
+    let late = |_elapsed| {
+        Err(Status::deadline_exceeded(
+            "timed out waiting for the hello message",
+        ))
+    };
     let is_accepted = match opened.unwrap_or_else(late) {
         // The receiver of sessions decides at once. The connection is not evicted meanwhile, because an accepted call
         // needs its keeper.
@@ -240,12 +246,16 @@ async fn open(
 ) -> Result<oneshot::Receiver<()>, Status> {
     let first = poll_fn(|cx| link.poll_next(cx, decode)).await?;
     let Some(FromLeader::Hello(hello)) = first.and_then(|message| message.message) else {
-        return Err(Status::invalid_argument("the first message is a hello"));
+        return Err(Status::invalid_argument(
+            "the first message must be a hello",
+        ));
     };
     let malformed = |error: Malformed| Status::invalid_argument(error.to_string());
     let hello = convert::hello_from_wire(hello).map_err(malformed)?;
     if needs_token && hello.token.is_none() {
-        return Err(Status::failed_precondition("a leader shows its token here"));
+        return Err(Status::failed_precondition(
+            "the leader must present its token on this listener",
+        ));
     }
     let room = sessions.reserve().await;
     let room = room.map_err(|_closed| Status::unavailable(STOPPING))?;
@@ -327,7 +337,7 @@ fn poll_frame(link: &Link, cx: &mut Context<'_>) -> Poll<Result<LeaderFrame, Bro
     let message = message.map_err(|status| Broken::from_status(&status))?;
     Poll::Ready(match message.ok_or(Broken::Ended)?.message {
         Some(FromLeader::Frame(frame)) => Ok(convert::leader_frame_from_wire(frame)?),
-        Some(FromLeader::Hello(_)) => Err(Malformed::Field("a second hello").into()),
+        Some(FromLeader::Hello(_)) => Err(Malformed::Field("duplicate hello message").into()),
         None => Err(Malformed::Field("a message without content").into()),
     })
 }

@@ -28,7 +28,7 @@ const APPEND_PIECES_MAX: usize = 1 << 16;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// A field is missing or out of its range.
-    #[error("{0} makes no sense")]
+    #[error("invalid {0}")]
     Field(&'static str),
     /// There are too many elements.
     #[error("{count} {what}, more than {max}")]
@@ -395,7 +395,7 @@ fn reason(refused: &wire::Refused) -> Result<RefusalReason, Malformed> {
         Reason::Storage => RefusalReason::Storage,
         Reason::Diverged => RefusalReason::Diverged,
         Reason::Incomplete => RefusalReason::Incomplete,
-        Reason::Unspecified => return Err(Malformed::Field("reason of a refusal")),
+        Reason::Unspecified => return Err(Malformed::Field("rejection reason")),
     })
 }
 

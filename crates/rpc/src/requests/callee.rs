@@ -55,8 +55,7 @@ impl Callee {
         link: &Link,
         stop: &CancellationToken,
     ) -> Result<Admitted, Status> {
-        let no_hello =
-            || Status::invalid_argument("the first message is a hello, and nothing else");
+        let no_hello = || Status::invalid_argument("the first message must contain only a hello");
         let first = poll_fn(|cx| link.poll_next(cx, Received::take)).await?;
         let first = first.filter(|first| first.items::<wire::Request>().next().is_none());
         let hello: Hello = first
@@ -66,7 +65,7 @@ impl Callee {
         let token = hello.token[..].try_into().map(Token::from_bytes);
         if !token.is_ok_and(|token| self.handler.admits(token)) {
             return Err(Status::failed_precondition(
-                "the token is not this broker's",
+                "the token does not match this broker's",
             ));
         }
         if hello.node_id < 0 || hello.broker_epoch < 0 {
@@ -109,7 +108,7 @@ impl Admitted {
             status = self.turn.ended() => status,
             served = poll_fn(|cx| serving.poll(cx)) => served.err().unwrap_or_else(|| Status::ok("")),
         };
-        tracing::debug!(%status, "a stream of requests has ended");
+        tracing::debug!(%status, "an inter-broker request stream has ended");
         link.close(&status);
     }
 }

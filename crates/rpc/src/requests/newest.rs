@@ -64,7 +64,7 @@ impl Turn {
 }
 
 fn ended() -> Status {
-    Status::aborted("the broker is stopping, or has a newer stream of this node")
+    Status::aborted("the broker is stopping, or has a newer stream from this node")
 }
 
 impl Newest {
@@ -99,7 +99,7 @@ impl Table {
         let turns = match self.nodes.get(&id) {
             Some(known) if known.rank >= rank => {
                 return Err(Status::failed_precondition(
-                    "there was a newer stream of this node",
+                    "a newer stream from this node exists",
                 ));
             }
             Some(older) => {
@@ -128,7 +128,9 @@ impl Table {
         }
         let unused = (self.nodes.iter()).filter(|(_, node)| Arc::strong_count(&node.turns) == 1);
         let Some((&oldest, _)) = unused.min_by_key(|(_, node)| node.hello_index) else {
-            return Err(Status::resource_exhausted("too many nodes have streams"));
+            return Err(Status::resource_exhausted(
+                "too many nodes have open streams",
+            ));
         };
         self.nodes.remove(&oldest);
         Ok(())

@@ -66,7 +66,11 @@ impl Outgoing {
             requests: Vec::new(),
         });
         let welcomed = timeout(config.connect_timeout, stream.welcome()).await;
-        let late = |_elapsed| Err(Status::deadline_exceeded("no welcome in time"));
+        let late = |_elapsed| {
+            Err(Status::deadline_exceeded(
+                "timed out waiting for the welcome message",
+            ))
+        };
         welcomed
             .unwrap_or_else(late)
             .map_err(|status| match status.code() {
@@ -82,10 +86,11 @@ impl Outgoing {
     async fn welcome(&self) -> Result<(), Status> {
         // An older broker leaves the call to tonic, whose status is compressed and so looks like a normal end.
         let first = poll_fn(|cx| self.link.poll_next(cx, Received::take)).await?;
-        let first = first.ok_or_else(|| Status::unimplemented("it serves no requests"))?;
+        let first = first
+            .ok_or_else(|| Status::unimplemented("it does not serve inter-broker requests"))?;
         match first.greeting()? {
             Some(Welcome {}) => Ok(()),
-            None => Err(Status::internal("the first message is no welcome")),
+            None => Err(Status::internal("the first message is not a welcome")),
         }
     }
 
@@ -119,7 +124,7 @@ impl Outgoing {
         loop {
             while let Poll::Ready(message) = self.link.poll_next(cx, Received::take)? {
                 let message =
-                    message.ok_or_else(|| Status::unavailable("the broker has ended it"))?;
+                    message.ok_or_else(|| Status::unavailable("the broker closed the stream"))?;
                 self.on_answers(&message, calls)?;
             }
             let is_queued = calls.lock().poll_queued(cx).is_ready();

@@ -42,17 +42,17 @@ pub enum Failed {
     NotReached(String),
     /// The callee refused the stream: it has another token, knows a newer stream of this node, or has no handler. The
     /// request was not sent.
-    #[error("the broker refused: {0}")]
+    #[error("the broker rejected the request: {0}")]
     Refused(String),
     /// The stream ended before the answer came, or the caller was dropped. The request may have been handled, or may
     /// still be, but not after any later request of this node.
-    #[error("the stream of requests broke: {0}")]
+    #[error("the request stream failed: {0}")]
     Broke(String),
     /// Too many requests, or too many bytes of them, are in flight at one of the ends. The request was not handled.
     #[error("too many requests are in flight")]
     TooManyInFlight,
     /// The handler has no response, or one above [`BODY_BYTES_MAX`].
-    #[error("the broker does not serve the request")]
+    #[error("the broker does not support the request")]
     NotServed,
     /// The body has this many bytes, more than [`BODY_BYTES_MAX`]. The request was not sent.
     #[error("a request of {0} bytes, more than {BODY_BYTES_MAX}")]

@@ -42,8 +42,8 @@ impl Dialler {
         }
         let Some(handshake) = self.handshakes.get(&protocol) else {
             let reason = format!(
-                "it speaks {0}, and this node has no listener with {0} in controller.listener.names, or as its \
-                 inter.broker.listener.name",
+                "the remote listener uses {0}, but this node has no listener with {0} in \
+                 controller.listener.names or as its inter.broker.listener.name",
                 address::name(protocol)
             );
             warn_unreachable(address, &reason);

@@ -42,23 +42,27 @@ impl FirstBytes {
     pub(super) fn check(&self, first: &[u8]) -> io::Result<()> {
         let reason = match (self, first) {
             (Self::OfListener(_, None), [ALERT, ..]) => {
-                "the port speaks TLS, and this node called it without: the first of controller.listener.names has to be \
-                 the listener that controller.quorum.voters or controller.quorum.bootstrap.servers names, with SSL or \
-                 SASL_SSL in listener.security.protocol.map"
+                "the remote port uses TLS, but this node connected without it: the first of \
+                 controller.listener.names must be the listener that controller.quorum.voters or \
+                 controller.quorum.bootstrap.servers points to, with SSL or SASL_SSL in \
+                 listener.security.protocol.map"
             }
             (Self::OfListener(..), _) if first.starts_with(&GOAWAY) => match first.get(CODE) {
                 Some(code) if code == REFUSED_STREAM => {
-                    "it does not take this node for one of the cluster: all nodes have to be in super.users there"
+                    "the remote node does not authorize this node as a cluster member: its \
+                     super.users must list the principals of all nodes"
                 }
                 _ => {
-                    "the port wants a login, and this node called it without: the first of controller.listener.names has \
-                     to be the listener that controller.quorum.voters or controller.quorum.bootstrap.servers names, with \
-                     SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map"
+                    "the remote port requires SASL authentication, but this node connected \
+                     without it: the first of controller.listener.names must be the listener \
+                     that controller.quorum.voters or controller.quorum.bootstrap.servers points \
+                     to, with SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map"
                 }
             },
             (Self::OfCaller(_), [HANDSHAKE, ..]) => {
-                "it speaks TLS, and this port does not: on the caller, the first of controller.listener.names has to be \
-                 a listener with PLAINTEXT, or the port that of the listener with SSL"
+                "the peer uses TLS, but this port does not: on the peer, make the first of \
+                 controller.listener.names a PLAINTEXT listener, or use the port of the SSL \
+                 listener"
             }
             _ => return Ok(()),
         };
@@ -66,7 +70,7 @@ impl FirstBytes {
             Self::OfListener(address, _) => warn_unreachable(address, reason),
             Self::OfCaller(peer) => {
                 if is_news(&peer.ip().to_string(), reason) {
-                    tracing::warn!(%peer, reason, "a caller is refused");
+                    tracing::warn!(%peer, reason, "rejected a connection from another node");
                 }
             }
         }
@@ -81,7 +85,11 @@ impl FirstBytes {
         // A listener looks at the certificate of a caller when that has finished its part of the handshake.
         let reason = explain(&error);
         if is_news(address, &reason) {
-            tracing::warn!(address, reason, "a node does not accept this one");
+            tracing::warn!(
+                address,
+                reason,
+                "another node rejected this node's connection"
+            );
         }
         io::Error::new(error.kind(), reason)
     }
@@ -103,8 +111,8 @@ mod tests {
         let connector = Connector::tcp(address.to_string());
         let goaway = |code| [0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, code];
         for (answer, reason) in [
-            (&[ALERT, 3, 3, 0, 2, 2, 10][..], "speaks TLS"),
-            (&goaway(12), "wants a login"),
+            (&[ALERT, 3, 3, 0, 2, 2, 10][..], "uses TLS"),
+            (&goaway(12), "requires SASL authentication"),
             (&goaway(7), "super.users"),
         ] {
             let (called, accepted) = tokio::join!(connector.connect(), listener.accept());
@@ -119,7 +127,7 @@ mod tests {
         caller.write_all(&[HANDSHAKE, 3, 1]).await?;
         let mut accepted = incoming.next().await.expect("it goes on")?;
         let refused = accepted.read_u8().await.expect_err("no TLS").to_string();
-        assert!(refused.contains("speaks TLS"), "{refused}");
+        assert!(refused.contains("uses TLS"), "{refused}");
 
         // Bytes that were put back are checked as well.
         let accepted = Connection::from(tokio::io::duplex(1).0).put_back(vec![HANDSHAKE].into());

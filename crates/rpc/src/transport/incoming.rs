@@ -71,7 +71,10 @@ impl Listener {
                 }
                 Err(error) => {
                     if is_news("", &error.to_string()) {
-                        tracing::warn!(%error, "no node can connect for the moment");
+                        tracing::warn!(
+                            %error,
+                            "cannot accept connections from other nodes at the moment"
+                        );
                     }
                     self.pause = Some(Box::pin(sleep(PAUSE)));
                 }

@@ -38,7 +38,7 @@ pub fn is_news(other_end: &str, reason: &str) -> bool {
 /// Logs why a node cannot be called, if that is news.
 pub(super) fn warn_unreachable(address: &str, reason: &str) {
     if is_news(address, reason) {
-        tracing::warn!(address, reason, "a node cannot be called");
+        tracing::warn!(address, reason, "cannot connect to another node");
     }
 }
 
