@@ -173,7 +173,10 @@ impl DirState {
             .wait_while_for(&mut is_over, is_under_way, LOSS_NOTED_WITHIN);
         if waited.timed_out() {
             let path = self.inner.path.display();
-            tracing::error!(%path, "the next start is not told of lost writes yet: the disk does not answer");
+            tracing::error!(
+                %path,
+                "cannot record lost writes for the next start yet: the disk is not responding"
+            );
         }
     }
 
@@ -182,7 +185,11 @@ impl DirState {
         if let Some(disk) = &self.inner.disk {
             let _writing = self.inner.boot_id_file.lock();
             if let Err(error) = disk.replace(&path, boot_id::WRITES_LOST.as_bytes(), false) {
-                tracing::error!(path = %path.display(), %error, "the next start is not told of lost writes");
+                tracing::error!(
+                    path = %path.display(),
+                    %error,
+                    "cannot record lost writes for the next start"
+                );
             }
         }
         *self.inner.loss.is_over.lock() = true;

@@ -98,7 +98,12 @@ impl Log {
             .and_then(|()| disk.sync_dir(log_dir))
             .and_then(|()| disk.replace(&folder.join(note.file_name()), &[], true));
         if let Err(error) = written {
-            tracing::error!(partition = %self.topic_partition(), ?note, %error, "cannot note discarded records");
+            tracing::error!(
+                partition = %self.topic_partition(),
+                ?note,
+                %error,
+                "cannot record that records were discarded"
+            );
         }
     }
 }

@@ -130,7 +130,7 @@ pub enum AppendError {
     },
     /// A transactional batch would open a transaction that its coordinator does not know, or has ended already:
     /// `INVALID_TXN_STATE`.
-    #[error("producer {producer} has no open transaction with this partition")]
+    #[error("producer {producer} has no open transaction on this partition")]
     OutsideTransaction {
         /// The batch's producer.
         producer: ProducerIdAndEpoch,
@@ -152,7 +152,7 @@ pub enum AppendError {
         current: i32,
     },
     /// The batches are larger than a segment may be: `RECORD_LIST_TOO_LARGE`.
-    #[error("{size_bytes} bytes do not fit into a segment of {segment_bytes}")]
+    #[error("{size_bytes} bytes exceed the segment size of {segment_bytes}")]
     LargerThanSegment {
         /// Size of the append.
         size_bytes: u64,
@@ -206,7 +206,7 @@ pub enum ReadError {
     #[error("the bytes are not in memory")]
     WouldBlock,
     /// The log was truncated, or the segment was deleted, after the reader was created. Create a new reader.
-    #[error("the log changed under the reader")]
+    #[error("the log changed during the read")]
     Changed,
     /// The data on disk is damaged, or the disk returned an error.
     #[error(transparent)]

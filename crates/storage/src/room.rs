@@ -80,7 +80,10 @@ fn space(disk: &dyn Disk, dir: &Path) -> Space {
 fn take_beside(space: Space, kept_bytes: u64, dir: &Path, size_bytes: u64) -> Result<u64, Error> {
     let rest_bytes = space.usable_bytes.checked_sub(kept_bytes + size_bytes);
     rest_bytes.ok_or_else(|| {
-        let kept = format!("the last {} KiB are kept for other files", kept_bytes >> 10);
+        let kept = format!(
+            "the last {} KiB are reserved for other files",
+            kept_bytes >> 10
+        );
         Error::io(dir, io::Error::new(io::ErrorKind::StorageFull, kept))
     })
 }

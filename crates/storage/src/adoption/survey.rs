@@ -82,7 +82,7 @@ pub fn survey_log(
     if entries.iter().any(|it| it.name.ends_with(names::SWAP)) {
         return Err(Error::Refused {
             path: path.to_owned(),
-            reason: "Kafka has ended in the middle of a compaction".to_owned(),
+            reason: "Kafka stopped in the middle of a compaction".to_owned(),
         });
     }
     let segments = entries.iter().filter_map(|entry| {

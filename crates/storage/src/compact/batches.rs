@@ -82,14 +82,14 @@ impl Batches {
     fn fill(&mut self, needed: usize, pace: &mut Pace<'_>) -> Result<(), Stopped> {
         let rest = usize::try_from(self.end - self.position).unwrap_or(usize::MAX);
         if needed > rest {
-            let reason = format!("the batch has {needed} bytes, the segment {rest}");
+            let reason = format!("the batch needs {needed} bytes, but the segment has {rest} left");
             return Err(self.bad(&reason));
         }
         let mut buffer = vec![0; needed.max(self.step_bytes).min(rest)];
         let read = self.file.read_at(&mut buffer, self.position);
         let read = read.map_err(|e| self.stopped(Stop::Io(e)))?;
         if read < buffer.len() {
-            return Err(self.bad("the file ends early"));
+            return Err(self.bad("unexpected end of file"));
         }
         self.buffer = buffer.into();
         pace.spend(read)

@@ -12,7 +12,7 @@ pub enum Stopped {
     #[error("stopped")]
     Asked,
     /// The log was truncated or went offline, or segments were deleted.
-    #[error("the log changed meanwhile")]
+    #[error("the log changed in the meantime")]
     Changed,
     /// The disk failed, or data on it is damaged. After [`Error::Corrupt`] and [`Error::Invalid`] the log is not
     /// compacted again until it is opened anew.

@@ -59,7 +59,11 @@ impl LogDirs {
                     }),
                     Err(error) if error.is_offline() => {}
                     Err(error) => {
-                        tracing::warn!(partition = %topic_partition, %error, "not assessed");
+                        tracing::warn!(
+                            partition = %topic_partition,
+                            %error,
+                            "cannot determine whether the log needs compaction"
+                        );
                     }
                 }
             }
@@ -90,7 +94,11 @@ impl LogDirs {
             if let Some(dir) = dir.filter(|dir| dir.log_count() <= FEW_LOGS_MAX)
                 && let Err(error) = self.write_clean_offsets(&dir)
             {
-                tracing::warn!(path = %dir.path().display(), %error, "clean offsets not written");
+                tracing::warn!(
+                    path = %dir.path().display(),
+                    %error,
+                    "cannot write the cleaner offset checkpoint"
+                );
             }
         }
         Ok(report)

@@ -34,8 +34,9 @@ impl LogDirs {
             tracing::warn!(
                 hours,
                 path = %dir.path().display(),
-                "this machine's clock is behind, or was ahead when the checkpoints here were written; \
-                 as long as it is behind, producers are refused with INVALID_TIMESTAMP"
+                "this machine's clock is behind, or was ahead when the checkpoints here were \
+                 written; while it is behind, produce requests are rejected with \
+                 INVALID_TIMESTAMP"
             );
         }
     }

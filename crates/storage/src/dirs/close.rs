@@ -30,7 +30,11 @@ impl LogDirs {
         let mut first_error = None;
         for dir in &self.dirs {
             if let Err(error) = self.close_dir(dir, broker_epoch, high_watermark) {
-                tracing::warn!(path = %dir.path().display(), %error, "not closed cleanly");
+                tracing::warn!(
+                    path = %dir.path().display(),
+                    %error,
+                    "log directory not closed cleanly"
+                );
                 first_error.get_or_insert(error);
             }
         }

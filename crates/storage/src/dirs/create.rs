@@ -56,7 +56,11 @@ impl LogDirs {
             self.add_in_memory(&dir, topic_partition, topic_id, config);
         }
         let log = self.log(topic_partition);
-        log.ok_or_else(|| Error::Invalid(format!("{topic_partition} was removed at once")))
+        log.ok_or_else(|| {
+            Error::Invalid(format!(
+                "{topic_partition} was deleted while it was being created"
+            ))
+        })
     }
 
     /// Whether the partition has a folder. A log without records may have one too, after a first write that failed.

@@ -166,12 +166,19 @@ impl Dir {
             match parse(&file, &text) {
                 Ok(offsets) => checkpoints.of(which).offsets = offsets,
                 Err(error) if which == Checkpoint::Clean => {
-                    tracing::warn!(%error, "everything is compacted once more");
+                    tracing::warn!(
+                        %error,
+                        "cannot read the cleaner offset checkpoint; all logs will be compacted \
+                         again"
+                    );
                 }
                 // This file is not synced, so a power failure may damage it. A partition without a line has the high
                 // watermark 0.
                 Err(error) if which == Checkpoint::HighWatermark => {
-                    tracing::warn!(%error, "high watermarks are forgotten");
+                    tracing::warn!(
+                        %error,
+                        "cannot read the high watermark checkpoint; ignoring it"
+                    );
                 }
                 Err(error) => return Err(error),
             }
@@ -290,7 +297,7 @@ impl Dir {
                 self.state.go_offline(reason);
             } else if !self.state.on_error(error.clone()).is_offline() {
                 let path = self.path().display();
-                tracing::warn!(%path, %error, "boot id not stored, will be tried again");
+                tracing::warn!(%path, %error, "cannot store the boot id; will retry");
             }
             return;
         }

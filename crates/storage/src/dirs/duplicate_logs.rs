@@ -23,8 +23,8 @@ pub(super) type DuplicateLogs = HashMap<TopicPartition, Vec<DirectoryId>>;
 /// The error for a partition with several logs, if the metadata names none of their directories.
 pub(super) fn no_known_directory(topic_partition: &TopicPartition) -> Error {
     Error::Invalid(format!(
-        "{topic_partition} has logs in several directories, and the metadata name none of them; \
-         remove all but the right one"
+        "{topic_partition} has logs in several directories, and the metadata assign it to none \
+         of them; remove all but the correct one"
     ))
 }
 

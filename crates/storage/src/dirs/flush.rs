@@ -80,7 +80,7 @@ impl StartedFlush<'_> {
                 false
             }
             Err(error) => {
-                tracing::warn!(%partition, %error, "flush failed, will be tried again");
+                tracing::warn!(%partition, %error, "flush failed; will retry");
                 false
             }
         }
@@ -109,7 +109,7 @@ impl Dir {
             // The file system was not asked, so it has kept what it has to report.
             Err(error) if is_short_of_resources(&error) => return false,
             Err(error) => {
-                tracing::debug!(%path, %error, "logs are synced one by one from now on");
+                tracing::debug!(%path, %error, "syncing logs individually from now on");
                 self.trusts_sync_all.store(false, Ordering::Relaxed);
                 return false;
             }

@@ -116,7 +116,7 @@ impl LogDirs {
         let now = self.deps.clock.monotonic();
         let others = self.dirs.iter().filter(|other| !Arc::ptr_eq(other, dir));
         for other in others.filter(|other| !other.is_offline() && other.watch.check(now)) {
-            let reason = "its disk has not answered for minutes".to_owned();
+            let reason = "its disk has not responded for minutes".to_owned();
             other.state().go_offline(reason);
         }
     }
@@ -206,7 +206,11 @@ impl LogDirs {
             return 0;
         }
         if let Err(error) = self.write_log_starts(dir) {
-            tracing::warn!(path = %dir.path().display(), %error, "log starts not written");
+            tracing::warn!(
+                path = %dir.path().display(),
+                %error,
+                "cannot write the log start offset checkpoint"
+            );
             // The files stay until the next start, unless the disk is full because of them. Removing them is safe: the
             // first remaining segment shows the log start offset too.
             if !error.is_disk_full() {
@@ -372,7 +376,11 @@ impl LogDirs {
             dir.watch.note_progress();
             if let Err(error) = self.deps.disk.remove_dir(&path) {
                 // The next start recognises the folder by its name and removes it.
-                tracing::warn!(path = %path.display(), %error, "folder not removed");
+                tracing::warn!(
+                    path = %path.display(),
+                    %error,
+                    "cannot remove a partition directory"
+                );
             }
         }
     }
@@ -388,6 +396,6 @@ fn log_failure(what: &str, result: Result<(), Error>) {
     if let Err(error) = result
         && !error.is_offline()
     {
-        tracing::warn!(%error, what, "housekeeping failed, will be tried again");
+        tracing::warn!(%error, what, "housekeeping failed; will retry");
     }
 }

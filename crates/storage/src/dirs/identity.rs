@@ -59,7 +59,7 @@ pub fn renew(path: &Path, identity: &MetaProperties, deps: &LogDeps) -> Result<(
     let _lock = lock.map_err(|error| match error.kind() {
         ErrorKind::WouldBlock => refused(
             path,
-            "a running node is using it; stop that first".to_owned(),
+            "a running node is using it; stop that node first".to_owned(),
         ),
         _ => Error::io(path, error),
     })?;
@@ -124,7 +124,8 @@ fn check_unique(
     let is_same = |other: &MetaProperties| other.directory_id == identity.directory_id;
     if others.iter().flatten().any(is_same) {
         let reason = format!(
-            "its directory.id {} is that of another log directory; it was copied, or is listed twice",
+            "its directory.id {} is the same as that of another log directory; it was copied, or \
+             is listed twice",
             identity.directory_id
         );
         return Err(refused(path, reason));

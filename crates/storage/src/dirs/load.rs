@@ -89,7 +89,7 @@ impl LogDirs {
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             // After a crash, the lines of a log that was set aside would make its folder pass for a lost one.
             if let Err(error) = dir.write_forgotten() {
-                tracing::warn!(path = %dir.path().display(), %error, "checkpoints not written");
+                tracing::warn!(path = %dir.path().display(), %error, "cannot write checkpoints");
             }
             dir.on_recovered();
         }
@@ -102,7 +102,7 @@ impl LogDirs {
     pub fn on_registered(&self) {
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             if let Err(error) = dir.on_registered() {
-                let reason = format!("the end of the last run cannot be noted: {error}");
+                let reason = format!("cannot record how the last run ended: {error}");
                 dir.state().fail(reason);
             }
         }
@@ -196,7 +196,11 @@ impl LogDirs {
                             return Err(dir.state().on_error(error));
                         }
                         Err(error) => {
-                            tracing::warn!(partition = %topic_partition, %error, "a log that is set aside cannot be read");
+                            tracing::warn!(
+                                partition = %topic_partition,
+                                %error,
+                                "cannot read a log that was set aside"
+                            );
                         }
                     }
                     None

@@ -28,7 +28,8 @@ impl Dir {
                 partition = %topic_partition,
                 path = %self.path().display(),
                 end,
-                "the partition's folder is gone, with its records up to that offset; it begins anew"
+                "the partition's directory is missing, with its records up to that offset; \
+                 recreating it empty"
             );
         }
     }

@@ -129,7 +129,7 @@ impl LogDirs {
             renamed.map_err(|error| Error::io(&stray.path, error))?;
             stray.dir.returned_strays.lock().insert(name.clone());
             self.sync_names(stray.dir)?;
-            tracing::info!(partition = %name, "a log that was set aside is opened again");
+            tracing::info!(partition = %name, "reopening a log that was set aside");
         }
         Ok(())
     }

@@ -39,7 +39,11 @@ impl LogDirs {
                     tracing::info!(partition = %topic_partition, "log is online again");
                 } else {
                     let partition = topic_partition;
-                    tracing::error!(%partition, "log ends elsewhere now, and waits for the next start");
+                    tracing::error!(
+                        %partition,
+                        "the log end offset has changed; the log stays offline until the next \
+                         restart"
+                    );
                 }
             }
             Err(error) if error.is_short_of_resources() || error.is_disk_full() => {
@@ -52,7 +56,11 @@ impl LogDirs {
                 } else {
                     error
                 };
-                tracing::error!(partition = %topic_partition, %error, "log waits for the next start");
+                tracing::error!(
+                    partition = %topic_partition,
+                    %error,
+                    "log stays offline until the next restart"
+                );
             }
         }
     }

@@ -110,7 +110,7 @@ impl LogDirs {
         let replace = |()| (disk.replace(&path, &bytes, false)).map_err(|e| Error::io(&path, e));
         let has_room = dir.state().take_room(&**disk, bytes.len() as u64);
         if let Err(error) = has_room.and_then(replace) {
-            tracing::warn!(%error, "summaries of logs are not written, so the next start takes longer");
+            tracing::warn!(%error, "cannot write log summaries; the next start will take longer");
             dir.summarizing.lock().made = made;
         }
     }

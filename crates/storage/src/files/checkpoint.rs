@@ -110,7 +110,7 @@ fn parse<T>(text: &[u8], entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>,
     let count = lines
         .next()
         .and_then(|(_, count)| count.parse::<usize>().ok());
-    let count = count.ok_or_else(|| ParseError::new(2, "no count of entries"))?;
+    let count = count.ok_or_else(|| ParseError::new(2, "the entry count is missing"))?;
     let mut entries = Vec::new();
     let mut words = Vec::new();
     for (number, line) in lines {
@@ -120,7 +120,7 @@ fn parse<T>(text: &[u8], entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>,
         entries.push(parsed);
     }
     if entries.len() != count {
-        let reason = format!("{} entries, the count says {count}", entries.len());
+        let reason = format!("found {} entries, expected {count}", entries.len());
         return Err(ParseError::new(2, reason));
     }
     Ok(entries)

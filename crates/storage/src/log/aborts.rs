@@ -117,7 +117,11 @@ impl Log {
         let active = self.active_segment();
         for segment in self.aborts.segments.iter().flat_map(|it| it.iter()) {
             if let Err(error) = segment.write_aborts(Arc::ptr_eq(segment, active)) {
-                tracing::warn!(partition = %self.topic_partition, %error, "aborted transactions not written yet");
+                tracing::warn!(
+                    partition = %self.topic_partition,
+                    %error,
+                    "cannot write the aborted transaction index yet"
+                );
                 return false;
             }
         }
@@ -155,7 +159,11 @@ impl Log {
         }
         let path = self.dir.join(NAME);
         if let Err(error) = self.disk().replace(&path, &self.known_aborts(end), false) {
-            tracing::warn!(path = %path.display(), %error, "not written");
+            tracing::warn!(
+                path = %path.display(),
+                %error,
+                "cannot write the list of aborted transactions"
+            );
             return false;
         }
         self.unsynced.files.insert(path);

@@ -50,7 +50,10 @@ pub(super) fn scan_for_aborts(log: &Mutex<Log>) -> Result<(), ReadError> {
 fn scan(log: &Mutex<Log>) -> Result<(), ReadError> {
     let truncation_count = {
         let log = log.lock();
-        tracing::info!(partition = %log.topic_partition, "the log is scanned for aborted transactions");
+        tracing::info!(
+            partition = %log.topic_partition,
+            "scanning the log for aborted transactions"
+        );
         log.truncation_count
     };
     let mut scanned = Scanned::default();

@@ -236,7 +236,7 @@ impl Log {
             let header = &batch.header;
             if header.last_offset_delta < 0 {
                 return Err(malformed(
-                    "the last offset lies before the first".to_owned(),
+                    "the last offset is lower than the base offset".to_owned(),
                 ));
             }
             let is_first_of_all = batches.is_empty() && self.starts_within(header);
@@ -448,7 +448,12 @@ impl Log {
             Ok(_) => {}
             Err(error) => {
                 let offset = header.base_offset;
-                tracing::warn!(partition = %self.topic_partition, offset, %error, "unreadable marker");
+                tracing::warn!(
+                    partition = %self.topic_partition,
+                    offset,
+                    %error,
+                    "unreadable transaction marker"
+                );
             }
         }
     }

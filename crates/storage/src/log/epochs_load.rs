@@ -66,7 +66,10 @@ impl Log {
             .ok()
             .and_then(Epochs::from_entries);
         if epochs.is_none() {
-            tracing::warn!(path = %path.display(), "leader epochs are unreadable, reading the log");
+            tracing::warn!(
+                path = %path.display(),
+                "cannot read the leader epoch checkpoint; rebuilding it from the log"
+            );
         }
         Ok(epochs)
     }

@@ -165,7 +165,11 @@ impl Log {
         }
         if let Err(error) = self.write_caches() {
             // Recovery will only have to read a little more.
-            tracing::warn!(partition = %self.topic_partition, %error, "index or snapshot not written");
+            tracing::warn!(
+                partition = %self.topic_partition,
+                %error,
+                "cannot write an index or producer snapshot"
+            );
         }
         let first = self
             .segments
@@ -336,7 +340,11 @@ impl Log {
             }
             // The next start will only have to read a little more. The records are already in their file and can be
             // flushed.
-            tracing::warn!(partition = %self.topic_partition, %error, "index or snapshot not written");
+            tracing::warn!(
+                partition = %self.topic_partition,
+                %error,
+                "cannot write an index or producer snapshot"
+            );
         }
         self.remove_surplus_snapshots();
         let (segment, reservation) = self.reserved();

@@ -49,12 +49,20 @@ impl KnownSegments {
             Ok(text) => text,
             Err(error) if error.kind() == ErrorKind::NotFound => return None,
             Err(error) => {
-                tracing::warn!(path = %path.display(), %error, "the list of segments cannot be read: none is missed");
+                tracing::warn!(
+                    path = %path.display(),
+                    %error,
+                    "cannot read the list of segments; missing segments will not be detected"
+                );
                 return Some(Self::default());
             }
         };
         let lines = checkpoint::parse_segments(&text).unwrap_or_else(|error| {
-            tracing::debug!(path = %path.display(), %error, "nothing is known of earlier segments");
+            tracing::debug!(
+                path = %path.display(),
+                %error,
+                "cannot parse the list of segments; ignoring it"
+            );
             Vec::new()
         });
         let mut known = Self::default();

@@ -205,7 +205,11 @@ pub(super) fn write_topic_id(
     let file = disk.create(&path).map_err(|e| Error::io(&path, e))?;
     write_all_at(&*file, &mut [IoSlice::new(&text)], 0).map_err(|error| {
         if let Err(error) = disk.remove(&path) {
-            tracing::warn!(path = %path.display(), %error, "half-written file not removed");
+            tracing::warn!(
+                path = %path.display(),
+                %error,
+                "cannot remove a partially written file"
+            );
         }
         Error::io(&path, error)
     })

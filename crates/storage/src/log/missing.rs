@@ -150,7 +150,7 @@ impl Log {
             }
         }
         if let Err(error) = result {
-            tracing::warn!(path = %path.display(), %error, "the list of segments is not written");
+            tracing::warn!(path = %path.display(), %error, "cannot write the list of segments");
         }
     }
 
@@ -219,7 +219,10 @@ impl Log {
     pub(crate) fn on_returned_files(&mut self, returned: &MissingFiles) {
         let are_missing = self.missing.files == returned.ranges;
         if are_missing && !self.is_offline() && !self.is_retired.load(Ordering::Acquire) {
-            tracing::info!(partition = %self.topic_partition, "missing segments are back, the log is opened again");
+            tracing::info!(
+                partition = %self.topic_partition,
+                "missing segments are back; reopening the log"
+            );
             let _refusal = self.stay_offline("missing segments are back".to_owned());
         }
     }

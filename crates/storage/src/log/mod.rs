@@ -362,7 +362,11 @@ impl Log {
     fn set_epochs_or_wait(&mut self, epochs: Epochs) -> Result<(), Error> {
         match self.set_epochs(epochs.clone()) {
             Err(error) if error.is_disk_full() => {
-                tracing::warn!(partition = %self.topic_partition, %error, "leader epochs not written yet");
+                tracing::warn!(
+                    partition = %self.topic_partition,
+                    %error,
+                    "cannot write the leader epoch checkpoint yet"
+                );
                 self.epochs = epochs;
                 if self.epochs_file == EpochsFile::Current {
                     self.epochs_file = EpochsFile::Behind;

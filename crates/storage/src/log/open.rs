@@ -292,7 +292,11 @@ impl Log {
         report: &mut RecoveryReport,
     ) -> Result<(), Error> {
         for (base, segment) in listed.iter().rev() {
-            tracing::warn!(partition = %self.topic_partition, base, "segment behind a cut removed");
+            tracing::warn!(
+                partition = %self.topic_partition,
+                base,
+                "removing a segment beyond the truncation point"
+            );
             self.remove_segment_files(*base)?;
             report.cut_bytes += segment.size_bytes;
         }
@@ -338,8 +342,9 @@ impl Log {
             position: 0,
             offset: self.log_start_offset,
             reason: format!(
-                "its segments are gone, the log was durable up to offset {}; put them back, or \
-                 remove the folder to have the partition copied from another replica",
+                "its segments are missing, but the log was durable up to offset {}; restore \
+                 them, or remove the directory to replicate the partition again from another \
+                 replica",
                 self.recovery_point
             ),
         }
@@ -352,7 +357,9 @@ impl Log {
             path: self.active_segment().path(Kind::Log),
             position: self.active_segment().size_bytes(),
             offset: end,
-            reason: format!("the log ends at offset {end}, its checkpointed start is {start}"),
+            reason: format!(
+                "the log ends at offset {end}, but its checkpointed start offset is {start}"
+            ),
         }
     }
 
@@ -395,7 +402,7 @@ impl Log {
             return Err(Error::io(&dir, error));
         }
         if error.kind() == ErrorKind::NotFound {
-            return Err(self.go_offline(format!("its folder {} is gone", dir.display())));
+            return Err(self.go_offline(format!("its directory {} is missing", dir.display())));
         }
         let reason = format!("fsync of {} failed: {error}", dir.display());
         Err(self.dir_state.fail(reason))

@@ -27,7 +27,11 @@ impl Log {
         if has_lost_records {
             match self.lower_recovery_point(self.log_end_offset, false) {
                 Err(error) if error.is_disk_full() => {
-                    tracing::warn!(partition = %self.topic_partition, %error, "no word left of lost records");
+                    tracing::warn!(
+                        partition = %self.topic_partition,
+                        %error,
+                        "cannot lower the recovery point after losing records"
+                    );
                 }
                 result => result?,
             }
@@ -138,7 +142,11 @@ impl Log {
         let surplus: Vec<_> = newest.copied().filter(|offset| !is_base(offset)).collect();
         for offset in surplus {
             if let Err(error) = self.remove_snapshot(offset) {
-                tracing::warn!(partition = %self.topic_partition, %error, "snapshot not removed");
+                tracing::warn!(
+                    partition = %self.topic_partition,
+                    %error,
+                    "cannot remove a producer snapshot"
+                );
             }
         }
     }

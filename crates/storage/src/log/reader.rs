@@ -192,6 +192,6 @@ fn log_gap(next: &Segment, offset: Offset) {
         next = %next.path(Kind::Log).display(),
         from = offset,
         to = next.base_offset(),
-        "records are missing, unless the topic was compacted before: a segment's files are gone"
+        "a segment's files are missing; records are lost unless the topic was compacted earlier"
     );
 }

@@ -301,7 +301,7 @@ impl Walk {
             offset = scan.next_offset(),
             cut_bytes,
             reason,
-            "torn tail cut"
+            "truncated an incomplete write at the end of the log"
         );
         let result = self.segment.shrink(scan.position());
         result.map_err(|e| Error::io(&path, e))?;
@@ -328,7 +328,7 @@ impl Walk {
         match sealed {
             // The entries stay in memory, and the next flush writes them.
             Err(error) if error.kind() == std::io::ErrorKind::StorageFull => {
-                tracing::warn!(path = %path.display(), %error, "index not written");
+                tracing::warn!(path = %path.display(), %error, "cannot write an index");
             }
             result => result.map_err(|e| Error::io(&path, e))?,
         }

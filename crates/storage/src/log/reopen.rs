@@ -34,7 +34,8 @@ impl Log {
         if !self.is_offline() && !self.is_retired.load(Ordering::Acquire) {
             let dir = self.dir.display();
             let reason = format!(
-                "its folder {dir} or a file there is gone; put it back before the next start, or its records are lost here"
+                "its directory {dir} or a file in it is missing; restore it before the next \
+                 start, or this replica loses its records"
             );
             let _refusal = self.go_offline(reason);
         }

@@ -85,7 +85,11 @@ impl Reservation {
         }
         self.end = due.end;
         if let Err(error) = segment.reserve(&due) {
-            tracing::debug!(dir = %segment.dir().display(), %error, "no blocks reserved");
+            tracing::debug!(
+                dir = %segment.dir().display(),
+                %error,
+                "cannot preallocate disk space"
+            );
             // Some blocks may have been reserved.
             self.give_back(segment);
             *self = Self::refused();
@@ -137,7 +141,11 @@ pub(super) fn give_back_after_crash(segment: &Segment) {
 
 fn give_back(segment: &Segment) {
     if let Err(error) = segment.give_back() {
-        tracing::debug!(dir = %segment.dir().display(), %error, "blocks not given back");
+        tracing::debug!(
+            dir = %segment.dir().display(),
+            %error,
+            "cannot release preallocated disk space"
+        );
     }
 }
 

@@ -47,7 +47,11 @@ impl Log {
         if count == self.segments.len() {
             // The active segment expires as well, if a new one can be created.
             if let Err(error) = self.roll(self.log_end_offset) {
-                tracing::warn!(partition = %self.topic_partition, %error, "cannot roll");
+                tracing::warn!(
+                    partition = %self.topic_partition,
+                    %error,
+                    "cannot roll a new segment"
+                );
             }
         }
         let count = count.min(self.segments.len() - 1);
@@ -97,7 +101,11 @@ impl Log {
         // A failure to write the epochs must not keep old segments from being deleted. The next start corrects the
         // epochs by the log start offset.
         if let Err(error) = self.set_epochs_or_wait(epochs.clone()) {
-            tracing::warn!(partition = %self.topic_partition, %error, "leader epochs not written");
+            tracing::warn!(
+                partition = %self.topic_partition,
+                %error,
+                "cannot write the leader epoch checkpoint"
+            );
             self.epochs = epochs;
         }
     }

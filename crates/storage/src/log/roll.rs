@@ -168,7 +168,7 @@ impl Log {
         }
         if is_due && let Err(error) = indexes.write() {
             // The entries stay in memory. The next flush or roll writes them, or reports the error.
-            tracing::warn!(partition = %self.topic_partition, %error, "index not written");
+            tracing::warn!(partition = %self.topic_partition, %error, "cannot write an index");
         }
     }
 

@@ -113,12 +113,20 @@ impl Log {
             return;
         }
         if let Err(error) = self.cancel_swap() {
-            tracing::warn!(partition = %self.topic_partition, %error, "compaction not undone yet");
+            tracing::warn!(
+                partition = %self.topic_partition,
+                %error,
+                "cannot roll back an unfinished compaction yet"
+            );
         }
         for kind in KINDS {
             let path = beside(&self.dir, base_offset, kind, names::CLEANED);
             if let Err(error) = self.disk().remove(&path) {
-                tracing::warn!(path = %path.display(), %error, "not removed");
+                tracing::warn!(
+                    path = %path.display(),
+                    %error,
+                    "cannot remove a temporary compaction file"
+                );
             }
         }
     }

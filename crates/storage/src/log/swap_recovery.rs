@@ -77,7 +77,7 @@ impl Recovery<'_> {
         }
         self.rename(base, Kind::TransactionIndex)?;
         self.rename(base, Kind::Log)?;
-        tracing::info!(dir = %self.dir.display(), base, end, "unfinished compaction finished");
+        tracing::info!(dir = %self.dir.display(), base, end, "completed an interrupted compaction");
         Ok(())
     }
 

@@ -98,7 +98,9 @@ impl Log {
             reason,
         };
         if batches.len() > 1 {
-            return Err(malformed("a control batch must come alone".to_owned()));
+            return Err(malformed(
+                "a control batch must be appended on its own".to_owned(),
+            ));
         }
         let record = control.batch.control_record();
         let record = record.map_err(|error| malformed(error.to_string()))?;

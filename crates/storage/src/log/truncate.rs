@@ -252,7 +252,13 @@ impl Log {
         // If the file stays, the next recovery only reads more than necessary.
         match self.disk().remove(&path) {
             Ok(()) => self.lowered = None,
-            Err(error) => tracing::warn!(path = %path.display(), %error, "not removed"),
+            Err(error) => {
+                tracing::warn!(
+                    path = %path.display(),
+                    %error,
+                    "cannot remove a file after truncation"
+                )
+            }
         }
     }
 

@@ -104,7 +104,7 @@ impl ValidatedBatch {
         let malformed = |reason: String| AppendError::Malformed { offset: 0, reason };
         let batch = Batch::parse(bytes).map_err(|e| malformed(e.to_string()))?;
         if batch.bytes.len() != bytes.len() {
-            return Err(malformed("bytes follow the batch".to_owned()));
+            return Err(malformed("unexpected bytes after the batch".to_owned()));
         }
         let origin = Origin::default();
         Ok(Self { batch, origin })

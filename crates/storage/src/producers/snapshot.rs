@@ -29,7 +29,7 @@ const NONE: i64 = -1;
 /// Why a snapshot cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SnapshotError {
-    #[error("{0} bytes are no snapshot")]
+    #[error("{0} bytes are not a valid producer snapshot")]
     Length(usize),
     #[error("version {0} is unknown")]
     Version(i16),

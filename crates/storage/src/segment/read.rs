@@ -126,7 +126,10 @@ impl Segment {
         let may = !self.is_changed() && !self.is_rebuilt.swap(true, Ordering::Relaxed);
         if may {
             let path = self.path(Kind::OffsetIndex);
-            tracing::warn!(path = %path.display(), "index does not fit its log, building it anew");
+            tracing::warn!(
+                path = %path.display(),
+                "index does not match its segment; rebuilding it"
+            );
         }
         may
     }
@@ -142,7 +145,11 @@ impl Segment {
         let mut at_least = HEADER_LEN.saturating_add(start.slack);
         let mut is_guess = start.is_from_index;
         if is_guess && position >= size_bytes {
-            return Err(self.bad(position, wanted, "the index leads beyond the end"));
+            return Err(self.bad(
+                position,
+                wanted,
+                "the index points beyond the end of the segment",
+            ));
         }
         while position < size_bytes {
             let rest = usize::try_from(size_bytes - position).unwrap_or(usize::MAX);
@@ -254,7 +261,7 @@ impl Segment {
                 self.cold.on_miss(self.size_bytes());
                 Err(ReadError::WouldBlock)
             }
-            Ok(read) => Err(self.bad(position + read as u64, wanted, "the file ends early")),
+            Ok(read) => Err(self.bad(position + read as u64, wanted, "unexpected end of file")),
             Err(error) => Err(error),
         }
     }
@@ -269,7 +276,7 @@ impl Segment {
     ) -> Result<(), ReadError> {
         let header = BatchHeader::parse(buffer).map_err(|e| self.bad(position, wanted, e))?;
         if header.base_offset < self.base_offset() || header.base_offset > wanted.offset {
-            let reason = format!("the index leads to offset {}", header.base_offset);
+            let reason = format!("the index points to offset {}", header.base_offset);
             return Err(self.bad(position, wanted, reason));
         }
         Ok(())
@@ -293,7 +300,8 @@ impl Segment {
             let header = BatchHeader::parse(rest).map_err(|e| self.bad(here, wanted, e))?;
             let size = header.size_in_bytes();
             if here + size as u64 > size_bytes {
-                let reason = format!("the batch has {size} bytes, the segment ends before");
+                let reason =
+                    format!("the batch of {size} bytes extends beyond the end of the segment");
                 return Err(self.bad(here, wanted, reason));
             }
             let is_before = header.next_offset() <= wanted.offset;

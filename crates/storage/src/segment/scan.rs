@@ -183,7 +183,9 @@ impl Scan {
         let size = header.size_in_bytes() as u64;
         let rest = self.end - self.position;
         if size > rest {
-            return Err(self.bad(format!("the batch has {size} bytes, the file {rest}")));
+            return Err(self.bad(format!(
+                "the batch needs {size} bytes, but the file has {rest} left"
+            )));
         }
         if header.base_offset < self.next_offset || header.last_offset_delta < 0 {
             let (base, last) = (header.base_offset, header.last_offset());
@@ -191,7 +193,9 @@ impl Scan {
         }
         if header.last_offset() - self.base_offset > i64::from(i32::MAX) {
             let last = header.last_offset();
-            return Err(self.bad(format!("offset {last} is out of the segment's reach")));
+            return Err(self.bad(format!(
+                "offset {last} is too far from the segment's base offset"
+            )));
         }
         Ok(header)
     }
@@ -205,7 +209,7 @@ impl Scan {
             let window = self.window_at(position, 1)?;
             let chunk = window.get(..rest.min(window.len())).unwrap_or_default();
             if chunk.is_empty() {
-                return Err(self.bad("the file ends within the batch"));
+                return Err(self.bad("the file ends in the middle of the batch"));
             }
             digest.update(chunk);
             position += chunk.len() as u64;

@@ -414,7 +414,9 @@ fn a_log_start_beyond_the_log_end_deletes_nothing() {
         let disk = Arc::new(bench.disk.clone());
         let error = Log::open(options, LogDeps { disk, clock }).unwrap_err();
         assert!(
-            error.to_string().contains("checkpointed start is 999"),
+            error
+                .to_string()
+                .contains("checkpointed start offset is 999"),
             "{error}"
         );
         assert_eq!(bench.names(), before);
@@ -430,7 +432,7 @@ fn the_loss_of_all_segments_is_noticed() {
         bench.disk.remove(&bench.path(SEGMENT)).unwrap();
         let error = bench.try_open(log.recovery_point(), shutdown).unwrap_err();
         assert!(matches!(error, Error::Corrupt { .. }), "{error}");
-        for part in [DIR, "durable up to offset 10", "remove the folder"] {
+        for part in [DIR, "durable up to offset 10", "remove the directory"] {
             assert!(error.to_string().contains(part), "{error}");
         }
         assert!(!bench.names().iter().any(|name| name == SEGMENT));
