@@ -17,8 +17,8 @@ use security::sasl::{Hash, Mechanism};
 use crate::failure::Failure;
 use crate::outside;
 
-const HOW: &str = "write it as SCRAM-SHA-512=[name=alice,password=her-password], with quotation marks around a value \
-                   that has commas";
+const HOW: &str = "write it as SCRAM-SHA-512=[name=alice,password=her-password], with quotation marks around a \
+     value that contains commas";
 
 /// The users in the options of a command line. `@FILE` stands for the lines of a file, and `-` for those of standard
 /// input: others on the machine can read command lines.
@@ -36,7 +36,7 @@ pub(crate) fn of(options: &[String]) -> Result<Vec<FirstUser>, Failure> {
             let user = user(line).map_err(wrong)?;
             let is_same = |it: &FirstUser| it.name == user.name && it.hash == user.hash;
             if users.iter().any(is_same) {
-                return Err(wrong(format!("{:?} is named twice", user.name)));
+                return Err(wrong(format!("{:?} is specified twice", user.name)));
             }
             users.push(user);
         }
@@ -65,17 +65,17 @@ fn user(text: &str) -> Result<FirstUser, String> {
     let (mechanism, rest) = text.split_once('=').ok_or(HOW)?;
     let Some(Mechanism::Scram(hash)) = Mechanism::named(&mechanism.trim().to_uppercase()) else {
         return Err(format!(
-            "it begins with another word than SCRAM-SHA-256 or SCRAM-SHA-512: {HOW}"
+            "it must begin with SCRAM-SHA-256 or SCRAM-SHA-512: {HOW}"
         ));
     };
     let rest = rest.trim().strip_prefix('[');
     let mut given = Given(options(
         rest.and_then(|it| it.strip_suffix(']')).ok_or(HOW)?,
     )?);
-    let name = given.take("name").ok_or("it has no name")?;
+    let name = given.take("name").ok_or("name is missing")?;
     let name = name.trim().to_owned();
     if name.is_empty() || name.contains(char::is_control) {
-        return Err("name is empty, or has characters that nobody can type".to_owned());
+        return Err("name is empty or contains control characters".to_owned());
     }
     let iterations = given
         .take("iterations")
@@ -83,7 +83,7 @@ fn user(text: &str) -> Result<FirstUser, String> {
             let number = text.trim().parse().ok();
             let is_allowed = |it: &u32| (ITERATIONS_MIN..=ITERATIONS_MAX).contains(it);
             number.filter(is_allowed).ok_or(format!(
-                "iterations is no number from {ITERATIONS_MIN} to {ITERATIONS_MAX}"
+                "iterations must be a number from {ITERATIONS_MIN} to {ITERATIONS_MAX}"
             ))
         })?;
     let own_salt = given.bytes("salt")?;
@@ -91,7 +91,7 @@ fn user(text: &str) -> Result<FirstUser, String> {
     let password = given.take("password");
     if !given.0.is_empty() {
         return Err(format!(
-            "there are name, password, saltedpassword, salt and iterations, and it has something else: {HOW}"
+            "unknown field (expected name, password, saltedpassword, salt or iterations): {HOW}"
         ));
     }
     let salt = |own: Option<Vec<u8>>| own.unwrap_or_else(|| salt(&rand::random::<[u8; 32]>()));
@@ -103,15 +103,15 @@ fn user(text: &str) -> Result<FirstUser, String> {
             Credential::of_salted_password(hash, &salted, own, iterations)
         }
         (None, Some(_), None) => {
-            return Err("saltedpassword needs the salt that it was made with".to_owned());
+            return Err("saltedpassword requires the salt that it was computed with".to_owned());
         }
         (None, Some(_), _) => {
             return Err(format!(
-                "saltedpassword has not the {} bytes of this hash",
+                "saltedpassword must be {} bytes long for this mechanism",
                 length(hash)
             ));
         }
-        _ => return Err("it needs either password or saltedpassword".to_owned()),
+        _ => return Err("either password or saltedpassword is required".to_owned()),
     };
     Ok(FirstUser {
         name,
@@ -157,13 +157,18 @@ fn options(mut text: &str) -> Result<BTreeMap<String, String>, String> {
                 let next = rest.strip_prefix(',').or(rest.is_empty().then_some(""));
                 (
                     value,
-                    next.ok_or("there is something between a quotation mark and the next comma")?,
+                    next.ok_or(
+                        "unexpected text between a closing quotation mark and the next comma",
+                    )?,
                 )
             }
             None => {
                 let (value, rest) = rest.split_once(',').unwrap_or((rest, ""));
                 if key.trim().eq_ignore_ascii_case("password") && value.trim() != value {
-                    return Err("a password with blanks around it needs quotation marks".to_owned());
+                    return Err(
+                        "a password with leading or trailing spaces needs quotation marks"
+                            .to_owned(),
+                    );
                 }
                 (value, rest)
             }
@@ -172,7 +177,7 @@ fn options(mut text: &str) -> Result<BTreeMap<String, String>, String> {
             .insert(key.trim().to_lowercase(), value.to_owned())
             .is_some()
         {
-            return Err(format!("it says something twice: {HOW}"));
+            return Err(format!("a field is specified twice: {HOW}"));
         }
         text = rest;
     }
@@ -214,10 +219,10 @@ mod tests {
             ("s3cret", "write it as"),
             (
                 "PLAIN=[name=a,password=s3cret]",
-                "another word than SCRAM-SHA-256",
+                "must begin with SCRAM-SHA-256",
             ),
             ("SCRAM-SHA-256=name=a,password=s3cret", "write it as"),
-            ("SCRAM-SHA-256=[password=s3cret]", "it has no name"),
+            ("SCRAM-SHA-256=[password=s3cret]", "name is missing"),
             ("SCRAM-SHA-256=[name=,password=s3cret]", "name is empty"),
             (
                 "SCRAM-SHA-256=[name=a]",
@@ -233,21 +238,21 @@ mod tests {
             ),
             (
                 "SCRAM-SHA-256=[name=a,password=x,s3cret=1]",
-                "something else",
+                "unknown field",
             ),
             ("SCRAM-SHA-256=[name=a,password=\"s3cret]", "not closed"),
-            ("SCRAM-SHA-256=[name=a,password= s3cret]", "with blanks"),
+            ("SCRAM-SHA-256=[name=a,password= s3cret]", "trailing spaces"),
             (
                 "SCRAM-SHA-256=[name=a,password=s3cret,iterations=1]",
                 "from 4096 to 16384",
             ),
             (
                 "SCRAM-SHA-256=[name=a,saltedpassword=AAAA]",
-                "needs the salt",
+                "requires the salt",
             ),
             (
                 "SCRAM-SHA-256=[name=a,saltedpassword=AAAA,salt=AAAA]",
-                "has not the 32 bytes",
+                "must be 32 bytes long",
             ),
             (
                 "SCRAM-SHA-256=[name=a,password=s3cret,salt=!]",

@@ -34,8 +34,8 @@ pub(crate) fn run(args: &CheckConfig) -> Result<(), Failure> {
         return Ok(());
     };
     let verdict = format!(
-        "{file}: describes one of several brokers, but no quorum. For a cluster, write these lines on three of its \
-         nodes before their first start, each with its own node.id:{}",
+        "{file}: configures one of several brokers, but no controller quorum. For a cluster, add \
+         these lines on three of its nodes before their first start, each with its own node.id:{}",
         quorum_lines(&config.properties)
     );
     // The other signs do no harm on a node that is meant to be alone.

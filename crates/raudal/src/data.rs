@@ -214,7 +214,7 @@ impl Directories {
         });
         // The next start knows less then.
         if let Ok(Err(error)) = noting.await {
-            tracing::debug!(%error, "this start cannot be noted");
+            tracing::debug!(%error, "cannot record this start in the metadata directory");
         }
         self.last_start.clone().map(|last| last.version)
     }
@@ -257,7 +257,11 @@ impl Directories {
             other => Err(other),
         }) {
             let path = store.display();
-            tracing::warn!(%path, %error, "other users of this machine may read the metadata");
+            tracing::warn!(
+                %path,
+                %error,
+                "the metadata may be readable by other users of this machine"
+            );
         }
         if !is_marked(&self.metadata_path, &self.deps)? {
             return Ok(());
@@ -347,8 +351,9 @@ fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::Data(format!(
-        "log.dirs: {} has the data of Apache Kafka ({KAFKA_METADATA}); take them over with `raudal adopt --config \
-         server.properties`, first with --check, or name an empty directory",
+        "log.dirs: {} contains the data of Apache Kafka ({KAFKA_METADATA}); adopt it with \
+         `raudal adopt --config server.properties`, first with --check, or specify an empty \
+         directory",
         path.display()
     )))
 }
@@ -374,7 +379,9 @@ pub(crate) fn refuse_slips(config: &ServerConfig) -> Result<(), Failure> {
                 false => "metadata.log.dir",
             };
             let path = path.display();
-            let message = format!("{key}: {path}: {slip}, or make the folder first if it is meant");
+            let message = format!(
+                "{key}: {path}: {slip}, or create the directory first if the path is correct"
+            );
             return Err(Failure::Config(message));
         }
     }
@@ -498,10 +505,10 @@ fn own_cluster_id(
     }
     if config.roles.controller && matches!(config.quorum, Quorum::Bootstrap(_)) {
         return Err(Failure::Data(
-            "log.dirs: the directories are empty, and controller.quorum.bootstrap.servers does not \
-             say who votes; run raudal format with the cluster's --cluster-id and --standalone (the \
-             first controller), --initial-controllers (one of the first) or \
-             --no-initial-controllers (a controller or broker that comes later)"
+            "log.dirs: the directories are empty, and controller.quorum.bootstrap.servers does \
+             not define the initial voters; run raudal format with the cluster's --cluster-id \
+             and --standalone (the first controller), --initial-controllers (one of the initial \
+             controllers) or --no-initial-controllers (a controller or broker that joins later)"
                 .to_owned(),
         ));
     }
@@ -524,9 +531,10 @@ fn refuse_lost_log(
         return Ok(());
     }
     Err(Failure::Data(format!(
-        "metadata.log.dir: {} holds no metadata log, and another directory of this node belongs to \
-         cluster {}: the disk was replaced, or is not mounted. Bring it back; or, to begin with an empty \
-         log, in which none of the cluster's topics exist, run raudal format --ignore-formatted",
+        "metadata.log.dir: {} holds no metadata log, and another directory of this node belongs \
+         to cluster {}: the disk was replaced, or is not mounted. Mount it; or, to start with an \
+         empty log, in which none of the cluster's topics exist, run raudal format \
+         --ignore-formatted",
         path.display(),
         known.cluster_id
     )))
@@ -561,7 +569,7 @@ fn initial_voters(metadata_path: &Path) -> Result<Option<Vec<InitialVoter>>, Fai
     match std::fs::read_to_string(&path) {
         Ok(text) => match initial_voters::parse(&text) {
             Some(voters) => Ok(Some(voters)),
-            None => Err(failure("makes no sense".to_owned())),
+            None => Err(failure("the file is malformed".to_owned())),
         },
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(failure(error.to_string())),

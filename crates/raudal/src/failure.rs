@@ -32,14 +32,15 @@ pub(crate) enum Failure {
 /// The part of `--help` about exit codes. Must agree with [`Failure::code`].
 pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
-  0  stopped as asked
-  1  a failure while running
-  2  a wrong command line
-  3  a wrong configuration
-  4  an address that cannot be listened on
-  5  a data directory that cannot be used: in use, of another node or cluster, damaged, or Kafka's and not adopted
-  6  no quorum found, or not let into the cluster
-  7  a controller whose metadata directory is not the one that votes under its node.id";
+  0  clean shutdown
+  1  runtime failure
+  2  invalid command line
+  3  invalid configuration
+  4  cannot listen on a configured address
+  5  cannot use a log directory: it is in use, belongs to another node or cluster, is damaged,
+     or has Kafka data that has not been adopted
+  6  cannot reach the controller quorum, or the cluster rejected this node
+  7  the controller's metadata directory does not match the voter registered for its node.id";
 
 /// A service that ends with one of these codes is not started again: see `RestartPreventExitStatus` in its unit. Any other
 /// failure may pass by itself.
@@ -52,7 +53,8 @@ impl Failure {
             Supervisor::of_environment().is_there() && NEEDS_OPERATOR.contains(&self.code());
         match stays_stopped {
             true => format!(
-                "{self}\nthe service stays stopped until this is put right: then run `sudo systemctl restart raudal`"
+                "{self}\nthe service stays stopped until the problem is fixed; then run `sudo \
+                 systemctl restart raudal`"
             ),
             false => self.to_string(),
         }
@@ -81,11 +83,17 @@ impl Failure {
 /// What to do about an address that cannot be listened on.
 pub(crate) fn listen_remedy(error: &io::Error) -> &'static str {
     match error.kind() {
-        ErrorKind::AddrInUse => "stop whoever has the port, or change the port in listeners",
-        ErrorKind::PermissionDenied => {
-            "use a port from 1024 on, or allow this process to use lower ones"
+        ErrorKind::AddrInUse => {
+            "stop the process that uses the port, or change the port in listeners"
         }
-        _ => "name an address of this machine in listeners, or none for all of them",
+        ErrorKind::PermissionDenied => {
+            "use port 1024 or higher, or allow this process to bind privileged ports \
+             (CAP_NET_BIND_SERVICE)"
+        }
+        _ => {
+            "use an address of this machine in listeners, or leave the host empty to listen on \
+             all interfaces"
+        }
     }
 }
 

@@ -69,7 +69,7 @@ pub(crate) fn read(metadata_path: &Path) -> Result<Vec<FirstUser>, Failure> {
     let path = metadata_path.join(FILE);
     let failure = |what: String| Failure::Data(format!("{}: {what}", path.display()));
     match std::fs::read_to_string(&path) {
-        Ok(text) => parse(&text).ok_or_else(|| failure("makes no sense".to_owned())),
+        Ok(text) => parse(&text).ok_or_else(|| failure("the file is malformed".to_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(failure(error.to_string())),
     }
@@ -107,8 +107,8 @@ pub(crate) async fn forget(metadata_path: PathBuf, image: &MetadataImage, users:
             warn!(
                 user = name,
                 %mechanism,
-                "this user is unknown, because another controller has founded the cluster, which was formatted without \
-                 it; make it with kcli user create"
+                "this SCRAM user does not exist, because the cluster was created by another \
+                 controller that was formatted without it; create it with kcli user create"
             );
         }
     }
@@ -120,7 +120,7 @@ pub(crate) async fn forget(metadata_path: PathBuf, image: &MetadataImage, users:
         .await
         .unwrap_or_else(|it| Err(io::Error::other(it)))
     {
-        warn!(%error, "{FILE} in metadata.log.dir is of no use any more, and cannot be removed");
+        warn!(%error, "cannot remove {FILE} from metadata.log.dir; the file is no longer needed");
     }
 }
 

@@ -45,8 +45,8 @@ pub(crate) fn run(args: &Format) -> Result<(), Failure> {
             }
             Some(identity) => {
                 let message = format!(
-                    "{} is formatted already, for node {} of cluster {}; use --ignore-formatted to \
-                     leave it alone, or empty it to start over",
+                    "{} is formatted already, for node {} of cluster {}; use --ignore-formatted \
+                     to skip it, or empty it to start over",
                     path.display(),
                     identity.node_id,
                     identity.cluster_id
@@ -60,11 +60,12 @@ pub(crate) fn run(args: &Format) -> Result<(), Failure> {
     if !(users.is_empty() || counts) {
         say(match founds {
             true => {
-                "--add-scram has no effect: the directory is formatted already; `kcli user create` makes users"
+                "--add-scram has no effect: the directory is formatted already; use `kcli user \
+                 create` to create users"
             }
             false => {
-                "--add-scram has no effect here: only controllers that begin a cluster need it; elsewhere `kcli user \
-                 create` makes users"
+                "--add-scram has no effect here: it applies only to the initial controllers of a \
+                 cluster; use `kcli user create` to create users"
             }
         });
     }
@@ -103,9 +104,9 @@ fn check_founding(args: &Format, config: &ServerConfig) -> Result<(), Failure> {
         && !config.is_sole_voter();
     match must_be_told && !is_told {
         true => Err(Failure::Config(
-            "controller.quorum.bootstrap.servers does not say who votes first; add --standalone (this \
-             controller alone), --initial-controllers (these) or --no-initial-controllers (the cluster \
-             exists)"
+            "controller.quorum.bootstrap.servers does not define the initial voters; add \
+             --standalone (only this controller), --initial-controllers (the listed controllers) \
+             or --no-initial-controllers (join an existing cluster)"
                 .to_owned(),
         )),
         false => Ok(()),

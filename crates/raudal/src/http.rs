@@ -181,7 +181,12 @@ async fn listen(
             listen_remedy(&error)
         ))),
         Err(error) => {
-            warn!(address = %listener.bind, %error, "this node shows no metrics and no console; give it a port of its own in http.listeners");
+            warn!(
+                address = %listener.bind,
+                %error,
+                "this node serves no metrics and no console; give it a port of its own in \
+                 http.listeners"
+            );
             Ok(None)
         }
     }
@@ -214,7 +219,7 @@ impl web::Node for Shown {
         let phase = self.phase.lock().clone();
         let (stage, reason) = match phase {
             Phase::Starting => ("starting", self.supervisor.last_status()),
-            Phase::Stopping => ("stopping", "it was asked to stop".to_owned()),
+            Phase::Stopping => ("stopping", "shutdown was requested".to_owned()),
             Phase::Started(broker) => match broker.map(|(signs, _)| signs.stage()) {
                 None | Some(Stage::Serving) => return Readiness::Ready,
                 Some(Stage::NoRoom) => ("diskFull", Stage::NoRoom.to_string()),

@@ -49,13 +49,14 @@ pub(crate) fn of(
         || founding.no_initial_controllers;
     if is_given && matches!(config.quorum, Quorum::Voters(_)) {
         return Err(wrong(
-            "--standalone, --initial-controllers and --no-initial-controllers are for \
-             controller.quorum.bootstrap.servers; controller.quorum.voters names the first voters already",
+            "--standalone, --initial-controllers and --no-initial-controllers require \
+             controller.quorum.bootstrap.servers; controller.quorum.voters already defines the \
+             initial voters",
         ));
     }
     if !config.roles.controller && (founding.standalone || founding.initial_controllers.is_some()) {
         return Err(wrong(
-            "process.roles has no controller, so this node cannot be one of the first voters; use \
+            "process.roles has no controller, so this node cannot be an initial voter; use \
              --no-initial-controllers",
         ));
     }
@@ -83,8 +84,8 @@ pub(crate) fn of(
     }
     if !ids.contains(&config.node_id) {
         return Err(wrong(&format!(
-            "--initial-controllers lacks this node, {}; a controller that is not one of the first \
-             voters is formatted with --no-initial-controllers",
+            "--initial-controllers does not include this node, {}; format a controller that is \
+             not an initial voter with --no-initial-controllers",
             config.node_id
         )));
     }

@@ -35,7 +35,7 @@ pub(crate) async fn forget(metadata_path: PathBuf, client: ControllerClient, nod
         }
         sleep(LOOK_EVERY).await;
     }
-    info!("this controller has a vote in the restored cluster");
+    info!("this controller is now a voter in the restored cluster");
     let removing = spawn_blocking(move || {
         RealDisk.remove(&metadata_path.join(FILE))?;
         RealDisk.sync_dir(&metadata_path)
@@ -44,6 +44,6 @@ pub(crate) async fn forget(metadata_path: PathBuf, client: ControllerClient, nod
         .await
         .unwrap_or_else(|it| Err(io::Error::other(it)));
     if let Err(error) = removed {
-        warn!(%error, "{FILE} in metadata.log.dir is of no use any more, and cannot be removed");
+        warn!(%error, "cannot remove {FILE} from metadata.log.dir; the file is no longer needed");
     }
 }

@@ -30,7 +30,7 @@ pub(crate) fn raise_open_files() {
     {
         warn!(
             files,
-            "few open files allowed; raise LimitNOFILE or ulimit -Hn for production"
+            "the open file limit is low; raise LimitNOFILE or ulimit -Hn for production"
         );
     }
 }

@@ -57,7 +57,7 @@ async fn run_for(
     let metrics = Arc::<Registry>::default();
     let starting = async {
         late::wait(&config, supervisor).await?;
-        supervisor.status("opening its data folders");
+        supervisor.status("opening the log directories");
         let metrics = Arc::clone(&metrics);
         let http = Http::start(
             &config,
@@ -72,7 +72,7 @@ async fn run_for(
     let (mut node, http) = tokio::select! {
         started = supervisor.wait_for_start(starting) => started?,
         name = signals.next() => {
-            info!(signal = name, "stopped before it was started");
+            info!(signal = name, "stopped before startup completed");
             return Ok(());
         }
     };
@@ -113,7 +113,7 @@ async fn run_for(
             outcome
         }
         name = signals.next_deliberate() => {
-            warn!(signal = name, "stopping at once, without closing the logs");
+            warn!(signal = name, "stopping immediately, without closing the logs");
             exit_at_once()
         }
     }
@@ -129,7 +129,7 @@ fn log_warnings(config: &ServerConfig) {
     if !names.is_empty() {
         info!(
             keys = names.join(","),
-            "these keys have no effect in this version; raudal check-config says why"
+            "these settings have no effect in this version; raudal check-config explains why"
         );
     }
 }
@@ -328,13 +328,15 @@ impl Node {
         );
         match self.directories.note_start(version).await {
             None => info!(
-                "this node runs for the first time; `{kcli} cluster health` tells how its cluster is"
+                "this node is running for the first time; check the cluster with `{kcli} cluster \
+                 health`"
             ),
             Some(Some(before)) if before == version => {}
             Some(before) => info!(
-                before = before.as_deref().unwrap_or("an earlier one"),
+                before = before.as_deref().unwrap_or("unknown"),
                 now = version,
-                "this node runs another version; once all nodes do, `{kcli} cluster upgrade` switches on what is new"
+                "this node's version has changed; once all nodes run it, `{kcli} cluster \
+                 upgrade` enables the new features"
             ),
         }
     }

@@ -173,7 +173,7 @@ impl Quorum {
             while let Err(rpc::Error::NoController { last, .. }) =
                 self.client.describe_quorum(ANSWER_MAX).await
             {
-                tracing::debug!(last, "no active controller answers");
+                tracing::debug!(last, "cannot reach the active controller");
                 sleep(ASK_PAUSE).await;
             }
         };

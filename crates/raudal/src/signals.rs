@@ -46,7 +46,7 @@ impl StopSignals {
                 _ = self.terminate.recv() => return "SIGTERM",
                 _ = self.interrupt.recv() => return "SIGINT",
                 () = next_of(&mut self.hangup) => return HANGUP,
-                _ = self.quit.recv() => info!("SIGQUIT is ignored: there is no thread dump to write"),
+                _ = self.quit.recv() => info!("SIGQUIT is ignored: thread dumps are not supported"),
             }
         }
     }

@@ -132,7 +132,7 @@ impl Supervisor {
             return;
         };
         if let Err(error) = send(name, state) {
-            warn!(%error, state, "cannot tell the service manager");
+            warn!(%error, state, "cannot notify the service manager");
         }
     }
 }

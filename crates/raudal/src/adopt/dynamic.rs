@@ -59,7 +59,8 @@ pub(super) fn judge_logins(config: &ServerConfig, state: &State, findings: &mut 
             let is_of_logins = key.split('.').any(|part| part == "ssl" || part == "sasl");
             if is_of_logins && config.properties.get(key).map(str::trim) != Some(value.trim()) {
                 findings.obstacles.push(format!(
-                    "{key} was changed while Kafka ran, and Raudal reads it from the file; write Kafka's value there"
+                    "{key} was changed dynamically in Kafka, but Raudal reads it from the \
+                     configuration file; set Kafka's value there"
                 ));
             }
         }

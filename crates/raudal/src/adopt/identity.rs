@@ -17,9 +17,9 @@ use crate::data::{KAFKA_METADATA, KEPT_ASIDE, LAST_START, directories, has};
 use crate::failure::Failure;
 
 /// What to do with a cluster in that mode.
-pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, and only a node in KRaft mode can be \
-                                    adopted; migrate it to KRaft with Kafka 3.9 first, or move the running cluster with: \
-                                    kcli migrate run";
+pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, and only a node in KRaft mode can be adopted; \
+     migrate it to KRaft with Kafka 3.9 first, or migrate the running cluster with: kcli migrate \
+     run";
 const LOCK: &str = ".lock";
 
 /// The directories that Kafka has formatted.
@@ -118,15 +118,18 @@ impl Identities {
             let access = rustix::fs::access(path, Access::WRITE_OK);
             // A snapshot of the disk may be checked. An adoption has failed at the lock by now.
             if access == Err(Errno::ROFS) {
-                let text = format!("{place} is on a read-only file system: it can only be checked");
+                let text =
+                    format!("{place} is on a read-only file system: only --check is possible");
                 to.notes.push(text);
             } else if let Err(error) = access {
                 to.obstacles.push(format!(
-                    "{place} cannot be written by this user: {error}; give it to the user that runs Raudal"
+                    "{place} cannot be written by this user: {error}; make the user that runs \
+                     Raudal its owner"
                 ));
             } else if owner.is_ok_and(|owner| owner != geteuid().as_raw()) {
                 to.notes.push(format!(
-                    "{place} belongs to another user; afterwards give it to the one that runs Raudal, with chown -R"
+                    "{place} belongs to another user; after the adoption, make the user that \
+                     runs Raudal its owner with chown -R"
                 ));
             }
         }
@@ -179,17 +182,18 @@ fn refuse_without_metadata(config: &ServerConfig, deps: &LogDeps) -> Result<(), 
     }
     let reason = if !has(own, KAFKA_METADATA, deps)? {
         format!(
-            "it has no {KAFKA_METADATA}, so Kafka has not kept its metadata here; log.dirs and metadata.log.dir must be \
-             those that Kafka had"
+            "it has no {KAFKA_METADATA}, so Kafka did not store its metadata here; log.dirs and \
+             metadata.log.dir must be the same as in Kafka"
         )
     } else if has(own, KEPT_ASIDE, deps)? {
         format!(
-            "it was adopted, and Kafka was started on it afterwards and has made a new {KAFKA_METADATA}; disable Kafka's \
-             service, and move that folder away. Leave the folders named …-delete and …-stray where they are: they have \
-             the records, and the first start of this version of Raudal renames them back"
+            "it was adopted, and Kafka was started on it afterwards and created a new \
+             {KAFKA_METADATA}; disable Kafka's service, and move that directory away. Leave the \
+             directories named …-delete and …-stray where they are: they contain the records, \
+             and the first start of this version of Raudal renames them back"
         )
     } else if has(own, LAST_START, deps)? {
-        format!("Raudal has run here, so that {KAFKA_METADATA} is outdated; move that folder away")
+        format!("Raudal has run here, so {KAFKA_METADATA} is outdated; move that directory away")
     } else {
         return Ok(());
     };

@@ -27,7 +27,7 @@ const NOTICE: &[u8] =
 pub(super) fn install(config: &ServerConfig, disk: &dyn Disk) -> Result<(), Failure> {
     let failure = |path: &Path, error: io::Error| {
         Failure::Data(format!(
-            "{}: cannot be protected from a start of Kafka: {error}",
+            "{}: cannot create the file that prevents Kafka from starting: {error}",
             path.display()
         ))
     };

@@ -68,7 +68,7 @@ fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataL
             }
         }
         if !has_footer {
-            return Err(within(format!("{name} is cut off")));
+            return Err(within(format!("{name} is truncated")));
         }
         log.end = (epoch, offset);
     }

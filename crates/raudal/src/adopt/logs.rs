@@ -78,7 +78,7 @@ impl Logs {
         thread::scope(|scope| {
             let begin = |dir| scope.spawn(move || surveyor.survey_dir(dir));
             for thread in dirs.into_iter().map(begin).collect::<Vec<_>>() {
-                let died = |_panic| Failure::Other("a thread of the check has died".to_owned());
+                let died = |_panic| Failure::Other("a log verification thread panicked".to_owned());
                 let (dir, summary, found) = thread.join().map_err(died)?;
                 logs.dirs.push(dir);
                 logs.coordinators.extend(summary);
@@ -104,7 +104,8 @@ impl Logs {
             // Kafka makes the folder with the replica. Before 3.7 nothing else tells that a disk is missing.
             if partition.elr.contains(&node_id) && !folders.contains(&name.to_string()) {
                 findings.obstacles.push(format!(
-                    "the folder {name} is gone; mount its disk, or start Kafka, let it recover, and stop it"
+                    "the directory {name} is missing; mount its disk, or start Kafka, let it \
+                     recover, and stop it"
                 ));
             }
         }
@@ -117,13 +118,14 @@ impl Logs {
         );
         if foreign > 0 {
             findings.left_behind.push(format!(
-                "share groups and the members of streams groups: {foreign} records; committed offsets come along, and \
-                 expire by the time of their commit unless the group has members again"
+                "share groups and the members of streams groups: {foreign} records; committed \
+                 offsets are adopted, and expire based on their commit time unless the group has \
+                 members again"
             ));
         }
         if unreadable > 0 {
             findings.obstacles.push(format!(
-                "{unreadable} records of groups or transactions are not as Kafka 4.4 writes them"
+                "{unreadable} group or transaction records are not in the format of Kafka 4.4"
             ));
         }
     }
@@ -165,7 +167,7 @@ impl Surveyor<'_> {
                 Err(error) => findings.obstacles.push(match (&error, kafka.ending) {
                     (storage::Error::Io { .. }, _) => error.to_string(),
                     (storage::Error::Corrupt { .. }, Ending::Clean { .. }) => {
-                        format!("{error}; repair this replica in Kafka, from one that leads")
+                        format!("{error}; repair this replica in Kafka from the partition's leader")
                     }
                     _ => format!("{error}; start Kafka, let it recover, and stop it"),
                 }),
@@ -179,7 +181,8 @@ impl Surveyor<'_> {
     fn judge_log(&self, dir: &KafkaDir, name: &TopicPartition, log: &LogSurvey, to: &mut Findings) {
         if !is_replica(self.image, self.config.node_id, name, log) {
             to.left_behind.push(format!(
-                "{}: no replica of this node, as far as it knows; the first start renames it to {name}-stray",
+                "{}: not a replica of this node according to its metadata; the first start \
+                 renames it to {name}-stray",
                 log.path.display()
             ));
             return;
@@ -198,8 +201,8 @@ impl Surveyor<'_> {
             && start < log.first_offset
         {
             to.obstacles.push(format!(
-                "{name}: the records from offset {start} to {} are only in tiered storage; move the running cluster \
-                 with: kcli migrate run",
+                "{name}: the records from offset {start} to {} are only in tiered storage; \
+                 migrate the running cluster with: kcli migrate run",
                 log.first_offset
             ));
         }
@@ -246,8 +249,9 @@ impl Surveyor<'_> {
         let place = dir.kafka.path.display();
         if dir.kafka.ending == Ending::MachineDown {
             findings.notes.push(format!(
-                "{place}: Kafka has not closed it. If its machine went down, its replicas may lack records, so they \
-                 follow others; where none is complete, run: kcli partition elect-unclean. If only its process was \
+                "{place}: Kafka did not shut down cleanly. If its machine went down, its \
+                 replicas may lack records, so they start as followers; for partitions with no \
+                 complete replica, run: kcli partition elect-unclean. If only its process was \
                  killed, on this machine, adopt with: raudal adopt --killed"
             ));
         }
@@ -289,8 +293,10 @@ pub(super) fn is_replica(
 
 fn judge_other_folder(path: &Path, name: &str, findings: &mut Findings) {
     let what = match name.rsplit('-').next() {
-        Some("future") => "a copy for a move between disks that Kafka has not finished",
-        Some("stray") => "a log that Kafka has set aside",
+        Some("future") => {
+            "a future replica of a move between log directories that Kafka did not finish"
+        }
+        Some("stray") => "a log that Kafka set aside as stray",
         _ => return,
     };
     let text = format!("{}: {what}; it can be removed", path.display());

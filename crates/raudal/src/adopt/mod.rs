@@ -81,14 +81,15 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
     };
     let plan = check(&config, &identities, args.killed, &deps)?;
     if args.check {
-        say("Nothing was changed. Without --check, this node is adopted.");
+        say("Nothing was changed. Run the command without --check to adopt this node.");
         return Ok(());
     }
     let adopted = adopt(&config, &identities, plan, &deps);
     drop(locks);
     adopted.map_err(|failure| {
         Failure::Data(format!(
-            "{failure}\nthe node is not adopted yet, and no record is lost: put this right, and run the command again"
+            "{failure}\nthe node is not adopted yet, and no record is lost: fix the problem and \
+             run the command again"
         ))
     })?;
     say(&format!(

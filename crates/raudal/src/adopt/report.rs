@@ -36,9 +36,9 @@ pub(super) fn text(
     let mut parts = vec![node(config, kafka, image, logs)];
     parts.extend((image.topic_count() > 0).then(|| topics(config, image, logs)));
     for (title, lines) in [
-        ("Left behind", &findings.left_behind),
+        ("Not migrated", &findings.left_behind),
         ("Notes", &notes.collect()),
-        ("In the way", &findings.obstacles),
+        ("Blocking problems", &findings.obstacles),
     ] {
         if !lines.is_empty() {
             parts.push(format!("{title}:\n  {}\n", lines.join("\n  ")));

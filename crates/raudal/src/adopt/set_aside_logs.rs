@@ -59,14 +59,18 @@ pub(super) fn recover(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failu
     for (from, to) in &renames {
         let renamed = deps.disk.rename(from, to);
         renamed.map_err(|error| failed(from, &error))?;
-        warn!(from = %from.display(), to = %to.display(), "Kafka has run here after the adoption; a folder is renamed");
+        warn!(
+            from = %from.display(),
+            to = %to.display(),
+            "Kafka was started here after the adoption; renamed a directory"
+        );
     }
     for directory in &formatted {
         let synced = deps.disk.sync_dir(directory);
         synced.map_err(|error| failed(directory, &error))?;
     }
     for partition in lost {
-        warn!(%partition, "the folder of this replica has disappeared since the adoption");
+        warn!(%partition, "the directory of this replica has disappeared since the adoption");
     }
     Ok(())
 }

@@ -80,7 +80,7 @@ impl Framed {
     fn decode<M: Message>(self) -> Result<M, String> {
         let (record_type, version) = (self.record_type, self.version);
         M::decode(&mut Reader::new(self.fields), version).map_err(|error| {
-            format!("version {version} of type {record_type} is not as in Kafka 4.4: {error}")
+            format!("version {version} of type {record_type} does not match Kafka 4.4: {error}")
         })
     }
 }
@@ -88,7 +88,7 @@ impl Framed {
 impl State {
     /// Takes the value of the next record.
     pub(super) fn read(&mut self, value: Bytes) -> Result<(), String> {
-        let record = Framed::parse(value).ok_or("it is no metadata record")?;
+        let record = Framed::parse(value).ok_or("it is not a metadata record")?;
         match (record.record_type, &mut self.transaction) {
             (BEGIN_TRANSACTION, _) => self.transaction = Some(Vec::new()),
             (ABORT_TRANSACTION, _) => self.transaction = None,

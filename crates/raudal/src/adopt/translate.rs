@@ -64,7 +64,7 @@ pub(super) fn image(
     }
     records.extend(configs(state, file, findings));
     let (mut image, _) = replay(&MetadataImage::empty(), 0, &records)
-        .map_err(|error| Failure::Data(format!("Kafka's metadata do not fit together: {error}")))?;
+        .map_err(|error| Failure::Data(format!("Kafka's metadata are inconsistent: {error}")))?;
     add_access(&mut image, state, findings);
     Ok(image)
 }
@@ -206,10 +206,13 @@ fn check_config(
     let valid = |scope| (scope, config::validate(scope, key, value).map(drop));
     let (scope, checked) = match kind {
         ResourceKind::Topic if key == REMOTE_STORAGE && value.trim() != "false" => {
-            return Err((Scope::Topic, "there is no tiered storage".to_owned()));
+            return Err((Scope::Topic, "tiered storage is not supported".to_owned()));
         }
         ResourceKind::Broker if key == MIN_INSYNC_REPLICAS && !name.is_empty() => {
-            return Err((Scope::Broker, "it is one for all brokers".to_owned()));
+            return Err((
+                Scope::Broker,
+                "it can only be set for all brokers".to_owned(),
+            ));
         }
         ResourceKind::Broker => {
             let checked =
@@ -261,7 +264,7 @@ fn add_access(image: &mut MetadataImage, state: &State, findings: &mut Findings)
             server_key: user.server_key.clone(),
         };
         if let Err(reason) = add(credential.into()) {
-            let text = format!("a password of user {}: {reason}", user.name);
+            let text = format!("a SCRAM credential of user {}: {reason}", user.name);
             findings.left_behind.push(text);
         }
     }
@@ -273,7 +276,7 @@ fn add_access(image: &mut MetadataImage, state: &State, findings: &mut Findings)
     }
     if !state.tokens.is_empty() {
         let count = state.tokens.len();
-        let text = format!("delegation tokens: {count}; their owners have to make new ones");
+        let text = format!("delegation tokens: {count}; their owners must create new ones");
         findings.left_behind.push(text);
     }
 }
@@ -286,11 +289,13 @@ fn quota(entity: &Entity, key: &str, value: f64) -> Result<v1::Quota, String> {
     };
     for (kind, name) in entity {
         let field = match (&**kind, name.as_deref()) {
-            (_, Some("")) => return Err("an empty name would stand for all".to_owned()),
+            (_, Some("")) => {
+                return Err("an empty name would be treated as the default entity".to_owned());
+            }
             ("user", _) => &mut quota.user,
             ("client-id", _) => &mut quota.client_id,
             ("ip", _) => &mut quota.ip,
-            _ => return Err(format!("there are no quotas by {kind}")),
+            _ => return Err(format!("quotas by {kind} are not supported")),
         };
         *field = Some(name.as_deref().unwrap_or_default().to_owned());
     }

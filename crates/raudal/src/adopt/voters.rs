@@ -39,8 +39,8 @@ pub(super) fn of(
     let ids: BTreeSet<i32> = voters.iter().map(|it| it.node_id.0).collect();
     if ids.is_empty() || !kafkas.is_empty() && ids != kafkas {
         findings.obstacles.push(format!(
-            "Kafka's voters were {kafkas:?}, and this configuration makes them {ids:?}; name the same ones in \
-             controller.quorum.voters, and change them afterwards"
+            "Kafka's voters were {kafkas:?}, but this configuration has {ids:?}; list the same \
+             voters in controller.quorum.voters, and change them after the adoption"
         ));
     }
     // A controller whose disk was replaced has the id of a voter, and not what that voter had.
@@ -50,11 +50,13 @@ pub(super) fn of(
         DirectoryId(it.voter_directory_id) != identities.of_metadata.directory_id
     });
     if is_replaced && !matches!(config.quorum, Quorum::Bootstrap(_)) {
-        let text = "this controller's disk had no vote in Kafka; use controller.quorum.bootstrap.servers, as Kafka did";
+        let text = "this controller's directory was not a voter in Kafka; use \
+             controller.quorum.bootstrap.servers, as Kafka did";
         findings.obstacles.push(text.to_owned());
     }
     if !ids.contains(&config.node_id.0) {
-        let text = "this controller had no vote in Kafka; it gets one when the others run";
+        let text = "this controller was not a voter in Kafka; it becomes one when the other controllers \
+             are running";
         findings.notes.push(text.to_owned());
         return None;
     }

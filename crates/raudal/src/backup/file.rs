@@ -37,20 +37,20 @@ pub(crate) struct Contents {
 /// Why a file is not taken for a backup.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Unusable {
-    #[error("it is no backup of a cluster's metadata; `raudal backup` writes one")]
+    #[error("it is not a metadata backup; `raudal backup` creates one")]
     Foreign,
     #[error("it was written by a newer version of raudal; install that version here")]
     Newer,
     #[error(
-        "it is of a cluster at version {found} of raudal.version, and this program knows {newest}; install the version of \
-         raudal that the cluster had"
+        "it comes from a cluster at version {found} of raudal.version, but this program supports \
+         up to {newest}; install the version of raudal that the cluster was running"
     )]
     NewerCluster { found: i32, newest: i16 },
-    #[error("it is cut off: {found} bytes of {expected}")]
+    #[error("it is truncated: {found} bytes of {expected}")]
     Short { found: usize, expected: usize },
-    #[error("it is damaged: its checksum is wrong; take another backup")]
+    #[error("it is damaged: its checksum is wrong; use another backup")]
     Damaged,
-    #[error("its records do not fit together: {0}")]
+    #[error("its records are inconsistent: {0}")]
     Records(String),
 }
 

@@ -57,7 +57,7 @@ pub(crate) fn run(args: &Backup) -> Result<(), Failure> {
     };
     let Some(cluster_id) = image.cluster_id().map(str::to_owned) else {
         let message =
-            "the controllers have not founded the cluster yet; there is nothing to back up";
+            "the controllers have not created the cluster yet; there is nothing to back up";
         return Err(Failure::Cluster(message.to_owned()));
     };
     let (offset, topic_count) = (image.offset(), image.topic_count());
@@ -87,7 +87,8 @@ fn path(given: &Path, stamp: &str) -> Result<PathBuf, Failure> {
 
 fn exists(path: &Path) -> Failure {
     Failure::Other(format!(
-        "{} exists already, and a backup is never overwritten; name another file, or a folder",
+        "{} exists already, and a backup is never overwritten; specify another file, or a \
+         directory",
         path.display()
     ))
 }
@@ -110,7 +111,8 @@ fn own_image(config: &ServerConfig) -> Result<MetadataImage, Failure> {
     let stored = stored.map_err(|error| Failure::Data(error.to_string()))?;
     stored.ok_or_else(|| {
         Failure::Data(format!(
-            "metadata.log.dir: {} holds no metadata: this node is no controller, or was never started",
+            "metadata.log.dir: {} holds no metadata: this node is not a controller, or was never \
+             started",
             config.metadata_log_dir.display()
         ))
     })
@@ -135,11 +137,11 @@ async fn newest_image(config: &Arc<ServerConfig>) -> Result<MetadataImage, Failu
             true => "; to back up what this controller has on its disk, add --from-disk",
             false => "",
         };
-        Failure::Cluster(format!("no active controller answers: {error}{own}"))
+        Failure::Cluster(format!("cannot reach the active controller: {error}{own}"))
     })?;
     let reading = first_image(&client, |image| image.offset() + 1 >= quorum.high_watermark);
     let read = timeout(READ_WITHIN, reading).await;
-    let read = read.map_err(|_elapsed| "the metadata did not arrive in time".to_owned());
+    let read = read.map_err(|_elapsed| "timed out fetching the metadata".to_owned());
     read.and_then(|read| read.map_err(|error| error.to_string()))
         .map_err(Failure::Cluster)
 }
@@ -165,7 +167,7 @@ fn client(
         Quorum::Bootstrap(servers) => servers.iter().map(|it| endpoint(None, it)).collect(),
     };
     if endpoints.is_empty() {
-        let message = "the configuration names no controller that could be asked";
+        let message = "the configuration names no controller to fetch the metadata from";
         return Err(Failure::Config(message.to_owned()));
     }
     let client = ClientConfig {

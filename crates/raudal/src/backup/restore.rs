@@ -41,7 +41,8 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     )?);
     if !config.roles.controller {
         return Err(Failure::Config(
-            "process.roles has no controller; only controllers are restored, and brokers come back by themselves"
+            "process.roles has no controller; only controllers are restored, and brokers rejoin \
+             automatically"
                 .to_owned(),
         ));
     }
@@ -50,8 +51,8 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     let contents = read(backup)?;
     if now_ms < contents.taken_ms {
         return Err(Failure::Other(format!(
-            "{}: it was taken at {}, and this machine's clock says {}; set the clock, by which a restored cluster numbers \
-             its leaders",
+            "{}: the backup was taken at {}, but this machine's clock says {}; set the clock, \
+             because a restored cluster derives its epochs from it",
             backup.display(),
             time(contents.taken_ms),
             time(now_ms)
@@ -75,7 +76,8 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
         Controller::found_anew(&config, directory_id, &contents.image, now_ms)
             .map_err(|error| Failure::Data(error.to_string()))?;
         say(&format!(
-            "{place}: node {node} founds cluster {cluster_id} anew, as of {}; metadata offset: {}, topics: {}",
+            "{place}: node {node} restores cluster {cluster_id}, as of {}; metadata offset: {}, \
+             topics: {}",
             time(contents.taken_ms),
             contents.image.offset(),
             contents.image.topic_count()
@@ -83,7 +85,8 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     } else {
         mark_joining(&config.metadata_log_dir, &deps)?;
         say(&format!(
-            "{place}: node {node} gets a vote in cluster {cluster_id} when the first controller runs"
+            "{place}: node {node} becomes a voter of cluster {cluster_id} when the first \
+             controller is running"
         ));
     }
     Ok(())
@@ -106,8 +109,8 @@ fn founds(args: &Format, config: &ServerConfig) -> Result<bool, Failure> {
         Quorum::Voters(voters) => Ok(voters.first().map(|it| it.node_id) == Some(config.node_id)),
         Quorum::Bootstrap(_) if args.founding.no_initial_controllers => Ok(false),
         Quorum::Bootstrap(_) => Err(Failure::Config(
-            "controller.quorum.bootstrap.servers does not say which controller begins; add --standalone on one of them, \
-             and --no-initial-controllers on the others"
+            "controller.quorum.bootstrap.servers does not define the initial voters; add \
+             --standalone on one controller, and --no-initial-controllers on the others"
                 .to_owned(),
         )),
     }
@@ -123,7 +126,7 @@ fn check_directories(
     let refused = |message: String| Err(Failure::Data(message));
     if let Some(other) = args.cluster_id.as_deref().filter(|id| *id != cluster_id) {
         return refused(format!(
-            "--cluster-id {other}: the backup is of cluster {cluster_id}"
+            "--cluster-id {other}: the backup belongs to cluster {cluster_id}"
         ));
     }
     let paths = directories(config);
@@ -134,7 +137,7 @@ fn check_directories(
         let (path, of) = (path.display(), &identity.cluster_id);
         if of != cluster_id {
             return refused(format!(
-                "{path} belongs to cluster {of}, and the backup is of {cluster_id}"
+                "{path} belongs to cluster {of}, but the backup belongs to {cluster_id}"
             ));
         }
         if identity.node_id != config.node_id {
@@ -151,9 +154,10 @@ fn check_directories(
     {
         let store = config.metadata_log_dir.join("quorum");
         return refused(format!(
-            "{} has metadata, which may be newer than the backup. If most of the controllers have theirs, start them \
-             instead. Else stop this node, take a backup of what it has (raudal backup --from-disk), move that folder \
-             away, and restore the backup with the highest metadata offset",
+            "{} has metadata, which may be newer than the backup. If a majority of the \
+             controllers still have their metadata, start them instead. Otherwise stop this \
+             node, back up its metadata (raudal backup --from-disk), move that directory away, \
+             and restore the backup with the highest metadata offset",
             store.display()
         ));
     }
@@ -171,8 +175,8 @@ async fn refuse_living(config: &Arc<ServerConfig>, cluster_id: &str) -> Result<(
     client.name_cluster(cluster_id);
     match client.describe_quorum(LOOK_FOR).await {
         Ok(quorum) => Err(Failure::Cluster(format!(
-            "cluster {cluster_id} is alive, led by controller {}; nothing has to be restored. To give this controller a \
-             new disk, run: kcli quorum remove-voter {own}",
+            "cluster {cluster_id} is running, with active controller {}; no restore is needed. \
+             To replace this controller's disk, run: kcli quorum remove-voter {own}",
             quorum.leader_id
         ))),
         Err(_silence) => Ok(()),

@@ -8,8 +8,9 @@ use security::sasl::Mechanism;
 /// What a node is told that lacks a name and a password.
 pub(super) fn no_account(listener: &str) -> String {
     format!(
-        "nodes have to log in there, and this one has no name and password for it: set the listener's sasl.jaas.config \
-         (listener {listener}), and sasl.mechanism.inter.broker.protocol or sasl.mechanism.controller.protocol"
+        "the remote listener requires SASL authentication, and this node has no credentials for \
+         it: set the listener's sasl.jaas.config (listener {listener}), and \
+         sasl.mechanism.inter.broker.protocol or sasl.mechanism.controller.protocol"
     )
 }
 
@@ -24,32 +25,38 @@ pub(super) fn why_no_login(error: &Error, login: &NodeLogin) -> String {
     } = login;
     match error {
         Error::NotOffered { offered, .. } => format!(
-            "it does not offer {mechanism}: set {mechanism_key} to one of {}, or add {mechanism} to \
-             sasl.enabled.mechanisms there",
+            "the remote node does not offer {mechanism}: set {mechanism_key} to one of {}, or \
+             add {mechanism} to sasl.enabled.mechanisms on that node",
             offered.join(", ")
         ),
         Error::Invalid { .. } => {
             let there = match *mechanism == Mechanism::Plain {
-                true => format!("with user_{user} in the same key there"),
-                false => format!("with what `kcli user create {user}` or `raudal format --add-scram` set"),
+                true => format!("with user_{user} in the same setting on the remote node"),
+                false => format!(
+                    "with the password set by `kcli user create {user}` or `raudal format \
+                     --add-scram`"
+                ),
             };
             format!(
-                "it does not accept this node's name and password ({user}, {mechanism}): compare {key} here {there}"
+                "the remote node rejected this node's user name and password ({user}, \
+                 {mechanism}): compare {key} on this node {there}"
             )
         }
         Error::NotNeeded => {
-            "its listener has no SASL, and the one that this node expects there does: see \
-             listener.security.protocol.map there, and the port here"
+            "the remote listener does not use SASL, but this node expects it to: check \
+             listener.security.protocol.map on the remote node, and the port configured on this \
+             node"
                 .to_owned()
         }
         Error::Encrypted => {
-            "the port speaks TLS, and this node called it without: write SASL_SSL for the listener in \
-             listener.security.protocol.map here"
+            "the remote port uses TLS, but this node connected without it: map the listener to \
+             SASL_SSL in listener.security.protocol.map on this node"
                 .to_owned()
         }
         Error::ClosedAtOnce | Error::Foreign(_) => {
-            "the port does not speak the protocol of logins, and the listener that this node expects there does: see \
-             listener.security.protocol.map there, and the port here"
+            "the remote port did not respond to the SASL handshake as expected: check \
+             listener.security.protocol.map on the remote node, and the port configured on this \
+             node"
                 .to_owned()
         }
         Error::Io(error) => why_closed(error).unwrap_or_else(|| error.to_string()),
@@ -83,11 +90,14 @@ mod tests {
                     user: "nodo".to_owned(),
                     mechanism: Mechanism::Plain,
                 },
-                "compare listener.name.locked.plain.sasl.jaas.config here with user_nodo",
+                "compare listener.name.locked.plain.sasl.jaas.config on this node with user_nodo",
             ),
-            (Error::NotNeeded, "listener.security.protocol.map there"),
-            (Error::Encrypted, "write SASL_SSL"),
-            (Error::ClosedAtOnce, "and the port here"),
+            (
+                Error::NotNeeded,
+                "listener.security.protocol.map on the remote node",
+            ),
+            (Error::Encrypted, "map the listener to SASL_SSL"),
+            (Error::ClosedAtOnce, "and the port configured on this node"),
         ] {
             let said = why_no_login(&error, &login);
             assert!(said.contains(reason) && !said.contains("s3cret"), "{said}");

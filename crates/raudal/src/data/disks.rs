@@ -46,8 +46,9 @@ impl fmt::Display for MissingDisk {
             ),
             Reason::Remembered => write!(
                 f,
-                "log.dirs: {folder}: at the last start a disk was mounted at {point}, and it is not now. Mount it; or, to \
-                 begin with an empty folder there, run raudal format --ignore-formatted"
+                "log.dirs: {folder}: a disk was mounted at {point} at the last start, but is not \
+                 mounted now. Mount it; or, to start with an empty directory there, run raudal \
+                 format --ignore-formatted"
             ),
         }
     }

@@ -22,14 +22,17 @@ pub(super) fn folder_remedy(path: &Path, error: &io::Error) -> String {
             "; its file system is mounted read-only: `sudo dmesg` may say why".to_owned()
         }
         ErrorKind::ReadOnlyFilesystem => format!(
-            "; the service may write to its own folders alone. Let it write there: {give}, then `sudo systemctl edit \
-             raudal` with the two lines [Service] and ReadWritePaths=-{name}, then `sudo systemctl restart raudal`"
+            "; the service can write only to its own directories. To allow this one, run {give}, \
+             then `sudo systemctl edit raudal` with the two lines [Service] and \
+             ReadWritePaths=-{name}, then `sudo systemctl restart raudal`"
         ),
         ErrorKind::PermissionDenied if Supervisor::of_environment().is_there() => format!(
-            "; give the folder to the user of the service: {give}. It sees nothing in /home and /root"
+            "; make the service's user the owner of the directory: {give}. The service cannot \
+             access /home and /root"
         ),
         ErrorKind::PermissionDenied => {
-            "; name a folder of this user's in log.dirs (or with --override log.dirs=data), or give the folder to this user"
+            "; set log.dirs to a directory that this user owns (for example with --override \
+             log.dirs=data), or make this user the owner"
                 .to_owned()
         }
         _ => String::new(),

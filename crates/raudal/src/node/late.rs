@@ -41,7 +41,7 @@ pub(super) async fn wait(
         notice.wait_for(missing).await;
     }
     if notice.said.is_some() && !look(config, data::may_write).await? {
-        let reason = "the disk is there; starting anew, to be given its folder";
+        let reason = "the disk is mounted now; restarting to get access to its directory";
         return Err(Failure::Other(reason.to_owned()));
     }
     if supervisor.is_there() {
@@ -92,7 +92,7 @@ impl<'a> Notice<'a> {
 
     fn end(self) {
         if self.said.is_some() {
-            info!("what was missing is there; starting");
+            info!("everything needed for startup is now available; starting");
         }
     }
 }
@@ -108,7 +108,7 @@ async fn missing_address(listener: &Listener) -> Option<String> {
     let remedy = "if it is wrong, correct listeners and restart the service";
     match lookup_host((endpoint.host.as_str(), 0)).await {
         Err(error) => Some(format!(
-            "{name}: the name is not known yet ({error}); {remedy}"
+            "{name}: the host name cannot be resolved yet ({error}); {remedy}"
         )),
         Ok(addresses) => {
             let results: Vec<_> = addresses.map(can_bind).collect();
@@ -157,6 +157,6 @@ mod tests {
         assert!(said.contains("PLAINTEXT://192.0.2.1:9092"), "{said}");
         // Too long for a name, so that no name server is asked.
         let said = missing(&"a".repeat(64)).await.expect("is missing");
-        assert!(said.contains("not known yet"), "{said}");
+        assert!(said.contains("cannot be resolved yet"), "{said}");
     }
 }

@@ -169,7 +169,7 @@ impl Watchdog {
         let mut stuck = None;
         for threads in &mut self.runtimes {
             if threads.look(interval) {
-                stuck = Some("a thread that runs tasks");
+                stuck = Some("a runtime worker thread");
             }
         }
         for part in &mut self.parts {

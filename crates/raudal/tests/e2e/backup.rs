@@ -132,9 +132,9 @@ fn what_must_not_be_restored_is_refused_and_nothing_changes() {
     newer[at + level.len()] = b'9';
     fs::write(here.join("damaged"), newer).expect("written");
     for (backup, why) in [
-        ("cut", "it is cut off"),
+        ("cut", "it is truncated"),
         ("damaged", "it is damaged"),
-        ("server.properties", "it is no backup"),
+        ("server.properties", "it is not a metadata backup"),
         ("missing", "cannot be read"),
     ] {
         let refused = restore(here, file, backup);
@@ -202,5 +202,5 @@ fn a_node_restored_into_an_empty_folder_does_not_report_another_version() {
     server.signal("TERM");
     server.wait_for("stopped");
     let log = server.log.join("\n");
-    assert!(!log.contains("another version"), "{log}");
+    assert!(!log.contains("version has changed"), "{log}");
 }

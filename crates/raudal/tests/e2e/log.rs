@@ -119,7 +119,8 @@ fn a_partition_whose_folder_was_removed_is_named_at_the_start() {
     assert_eq!(server.stop(), 0);
     std::fs::remove_dir_all(dir.path().join("data/colores-0")).expect("is there");
     let server = Server::start(dir.path(), &args);
-    let lost = "the partition's folder is gone, with its records up to that offset; it begins anew";
+    let lost = "the partition's directory is missing, with its records up to that offset; \
+                recreating it empty";
     let line = server.log.iter().find(|line| line.contains(lost));
     let line = line.unwrap_or_else(|| panic!("not said:\n{}", server.log.join("\n")));
     assert!(

@@ -60,7 +60,7 @@ fn a_terminal_that_closes_stops_it_in_order_and_a_thread_dump_does_not() {
     let dir = TempDir::new().expect("a folder");
     let mut server = Server::start(dir.path(), &ANY_PORT);
     server.signal("QUIT");
-    server.wait_for("SIGQUIT is ignored: there is no thread dump to write");
+    server.wait_for("SIGQUIT is ignored: thread dumps are not supported");
     server.signal("HUP");
     server.wait_for("stopped");
 }
@@ -77,7 +77,7 @@ fn nohup_lets_it_outlive_its_terminal() {
     let mut server = Server::spawn(command);
     server.signal("HUP");
     server.signal("QUIT");
-    server.wait_for("SIGQUIT is ignored: there is no thread dump to write");
+    server.wait_for("SIGQUIT is ignored: thread dumps are not supported");
     let metadata = Client::connect(server.port()).metadata("t", false);
     assert_eq!(metadata.brokers.len(), 1);
     assert_eq!(server.stop(), 0);

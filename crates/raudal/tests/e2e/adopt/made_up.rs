@@ -177,7 +177,7 @@ fn what_stands_in_the_way_is_named_and_nothing_is_changed() {
         (
             "__cluster_metadata-0/00000000000000000002-0000000001.checkpoint",
             b"",
-            "cut off",
+            "is truncated",
         ),
         ("last-start", b"", "Raudal has run here"),
     ];
@@ -223,7 +223,7 @@ fn what_would_be_lost_or_opened_without_a_word_stands_in_the_way() {
         "listener.name.ext.ssl.truststore.location",
         "/new.pem",
     );
-    check(&truststore, 5, "was changed while Kafka ran");
+    check(&truststore, 5, "was changed dynamically in Kafka");
 
     let dir = setting(2, "t", "retention.bytes", "50");
     check(&dir, 0, "raudal adopt --killed");
@@ -369,7 +369,7 @@ fn logs_that_kafka_has_set_aside_after_the_adoption_are_served() {
     write_log("t-0", b'x', "of another t");
     put(dir, "recovery-point-offset-checkpoint", "0\n0\n");
     put(dir, &format!("__cluster_metadata-0/{SEGMENT}"), b"");
-    assert_says(&adopt(dir, &[]), 5, &["Leave the folders named"]);
+    assert_says(&adopt(dir, &[]), 5, &["Leave the directories named"]);
     fs::remove_dir_all(data.join("__cluster_metadata-0")).expect("there");
 
     let server = Server::start(dir, &["server.properties"]);

@@ -158,7 +158,7 @@ fn brokers_log_in_as_a_user_that_the_cluster_was_formatted_with() {
         ..member
     };
     assert!(!client.is_answered(node), "but she is no node");
-    wait_for_refusal(server, "it is User:ana, which is not in super.users");
+    wait_for_refusal(server, "its principal User:ana is not in super.users");
 
     member.describe_quorum(node).expect("a super user");
     let denied = client.describe_quorum(node).expect_err("no super user");
@@ -181,7 +181,7 @@ fn wait_for_refusal(server: &mut Server, reason: &str) {
         let said = line["reason"].as_str();
         line["listener"] == "LOCKED" && said.is_some_and(|said| said.starts_with(reason))
     };
-    while !is_meant(&server.wait_for("a caller is refused")) {}
+    while !is_meant(&server.wait_for("rejected a connection from another node")) {}
 }
 
 /// A caller of a controller.

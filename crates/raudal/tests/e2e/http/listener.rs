@@ -159,7 +159,7 @@ fn a_port_in_use_is_a_warning_unless_the_operator_chose_it() {
         without
             .log
             .iter()
-            .any(|line| line.contains("shows no metrics and no console"))
+            .any(|line| line.contains("serves no metrics and no console"))
     );
 }
 

@@ -192,7 +192,7 @@ fn a_majority_with_empty_disks_creates_no_cluster_when_that_is_forbidden() {
         "raudal format --restore",
     );
     // A node without the key does not count the first one as a founder.
-    let allowed = WaitingNode::start(&nodes.0[1], &[], "knows the quorum already");
+    let allowed = WaitingNode::start(&nodes.0[1], &[], "reports an existing quorum");
     drop((forbidden, allowed));
     for node in &nodes.0[..2] {
         let identity = node.dir.path().join("data/meta.properties");
