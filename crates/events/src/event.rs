@@ -9,34 +9,34 @@ use utoipa::ToSchema;
 
 use crate::Code;
 
-/// One thing that happened.
+/// A cluster event, such as a leader election or a config change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = ClusterEvent)]
 pub struct Event {
-    /// The same on all brokers that know the event, and after restarts.
+    /// The event ID, which is the same on all brokers and across restarts.
     pub id: String,
-    /// Its kind, as in `leaderElected`. Later versions add more.
+    /// The event code, such as `leaderElected`. Later versions may add codes.
     pub code: String,
-    /// Milliseconds since 1970.
+    /// The time of the event, in milliseconds since the Unix epoch.
     #[schema(value_type = i64)]
     pub at: TimestampMs,
-    /// The broker that tells it.
+    /// The broker that reports the event.
     pub node: i32,
-    /// Whether an operator should look.
+    /// Whether the event needs an operator's attention.
     pub severity: Severity,
-    /// A kind and a name, as in `topic/cities`, `partition/cities-0` or `broker/2`.
+    /// The subject of the event as a kind and a name, such as `topic/cities`, `partition/cities-0` or `broker/2`.
     pub about: String,
-    /// For people.
+    /// A human-readable description.
     pub message: String,
-    /// For programs; the fields depend on the code.
+    /// Machine-readable details. The fields depend on the code.
     #[schema(value_type = Object)]
     pub details: Map<String, Value>,
-    /// Whose request it was; none for what the cluster did by itself.
+    /// The client whose request caused the event; null if the cluster acted on its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<Author>,
 }
 
-/// Whether an operator should look.
+/// Whether the event needs an operator's attention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[schema(as = EventSeverity)]
@@ -53,12 +53,12 @@ pub enum Severity {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Author {
-    /// As in `User:alice`.
+    /// The principal, such as `User:alice`.
     pub principal: String,
-    /// The client's address; only for users who may describe the cluster.
+    /// The client's address. Only for users with the Describe permission on the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
-    /// What the client called itself; only for users who may describe the cluster.
+    /// The client ID. Only for users with the Describe permission on the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
 }

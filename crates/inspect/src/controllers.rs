@@ -30,7 +30,7 @@ pub const PREVENTION: &str = "a quorum of three voters tolerates one failure, a 
 /// Why a request had no result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Untold {
-    /// For people.
+    /// A human-readable description.
     pub why: String,
     /// Whether there was no answer, rather than a refusal.
     pub is_silent: bool,

@@ -7,11 +7,11 @@ use utoipa::ToSchema;
 use crate::reasons::{self, Reason};
 use crate::{Look, State};
 
-/// Whether all is well, and if not, why.
+/// Whether the cluster is healthy, and if not, why.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Health {
-    /// Whether there is no reason for concern. What is unknown is not healthy.
+    /// Whether the cluster is healthy. An unknown state counts as unhealthy.
     pub is_healthy: bool,
     /// Causes before their consequences. A topic has one reason, with the code of its worst partition; internal topics
     /// come last.

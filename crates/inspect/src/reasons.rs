@@ -29,9 +29,9 @@ const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` direct
 /// A reason why the cluster is unhealthy, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Reason {
-    /// A fixed code, for programs.
+    /// A stable, machine-readable code.
     pub code: &'static str,
-    /// A sentence, for people.
+    /// A human-readable description.
     pub message: String,
     /// What to do, where the message does not say it.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -14,12 +14,12 @@ const COMPARE_WITHIN: Duration = Duration::from_millis(500);
 /// Indentation grows with the square of the depth.
 const DEPTH_MAX: usize = 128;
 
-/// A line of one of two versions.
+/// A line in the diff of two schema versions.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct SchemaLine {
-    /// Which of the two have it.
+    /// Which of the two versions contain the line.
     pub change: LineChange,
-    /// Without its end.
+    /// The text, without the line terminator.
     pub text: String,
 }
 

@@ -34,7 +34,7 @@ fn clients_that_are_refused_are_named_once_however_often_they_try() {
         say(&server, &old_request(b"beats"));
     }
     say(&server, &old_request(b"other"));
-    let line = server.wait_for("a client is refused");
+    let line = server.wait_for("rejected a client");
     assert_eq!(line["level"], "WARN");
     let named = ["client_id", "api", "listener"].map(|field| line[field].as_str());
     assert_eq!(
@@ -44,11 +44,11 @@ fn clients_that_are_refused_are_named_once_however_often_they_try() {
     );
     assert_eq!(line["version"], 0);
     assert!(line["address"].is_string() && line["reason"].is_string());
-    let line = server.wait_for("a client is refused");
+    let line = server.wait_for("rejected a client");
     assert_eq!(line["client_id"], "other");
     assert_eq!(line["left_out"], 19);
     say(&server, b"GET / HTTP/1.1\r\n\r\n");
-    let line = server.wait_for("a client is refused: this is not Kafka's protocol");
+    let line = server.wait_for("rejected a client: it does not use the Kafka protocol");
     assert_eq!(line["spoken"], "HTTP");
 }
 
@@ -67,7 +67,7 @@ fn a_new_client_is_answered_although_silent_ones_hold_all_open_files() {
     let metadata = Client::connect(server.port()).metadata("t", false);
     assert_eq!(metadata.brokers.len(), 1);
     server.wait_for(
-        "too many files are open, so the connections that are silent for longest are closed; \
+        "too many files are open, so the longest-idle connections are closed; \
          raise LimitNOFILE or ulimit -Hn",
     );
     drop(silent);

@@ -94,9 +94,9 @@ fn a_running_cluster_gets_tls_and_logins_between_its_nodes_without_losing_a_reco
                 login: None,
                 ..member
             },
-            "it did not log in",
+            "it did not authenticate",
         ),
-        (Caller::PLAIN, "it speaks without TLS"),
+        (Caller::PLAIN, "it does not use TLS"),
     ] {
         assert!(!caller.is_answered(node), "but {reason}");
         wait_for_refusal(server, reason);
@@ -123,9 +123,9 @@ fn nodes_with_certificates_answer_only_each_other() {
                 keystore: None,
                 ..certified
             },
-            "it shows no certificate",
+            "it presented no certificate",
         ),
-        (Caller::PLAIN, "it speaks without TLS"),
+        (Caller::PLAIN, "it does not use TLS"),
     ] {
         assert!(!caller.is_answered(node), "but {reason}");
         caller.describe_quorum(node).expect_err(reason);
@@ -136,7 +136,7 @@ fn nodes_with_certificates_answer_only_each_other() {
     std::fs::write(renewed, issuer.issue("127.0.0.1")).expect("written");
     // Both ends of both listeners read it.
     for _ in 0..4 {
-        server.wait_for("new connections get the new certificate");
+        server.wait_for("reloaded the certificate");
     }
 }
 
