@@ -82,9 +82,9 @@ mod tests {
             (
                 false,
                 "ssl.keystore.password",
-                "Cannot update these configs dynamically: [ssl.keystore.password]. It is read when the \
-                 node starts. A listener's stores change at run time as listener.name.NAME.ssl.keystore.* and \
-                 ssl.truststore.*, or with their files.",
+                "Cannot update these configs dynamically: [ssl.keystore.password]. This key is read at \
+             startup. To change a listener's keystore or truststore at run time, set \
+             listener.name.NAME.ssl.keystore.* and ssl.truststore.*, or replace the files.",
             ),
             (
                 true,

@@ -39,14 +39,18 @@ pub fn check(config: &ServerConfig, next: &Properties, name: &str) -> Result<(),
     let mut listeners = config.listeners.broker.iter();
     let Some(listener) = listeners.find(|listener| listener.name.eq_ignore_ascii_case(wanted))
     else {
-        return Err("the broker has no listener of that name. Those of controllers and of HTTP reload their files".to_owned());
+        return Err(
+            "the broker has no listener with that name. Controller and HTTP listeners are \
+             updated by replacing their files"
+                .to_owned(),
+        );
     };
     if next
         .get(name)
         .is_some_and(|value| value.contains("${") && config.properties.get(name) != Some(value))
     {
         return Err(
-            "placeholders of config providers are resolved only in the node's file".to_owned(),
+            "config provider placeholders are resolved only in server.properties".to_owned(),
         );
     }
     if !name.ends_with(PLAIN_USERS) {
@@ -54,7 +58,7 @@ pub fn check(config: &ServerConfig, next: &Properties, name: &str) -> Result<(),
             .protocol
             .has_tls()
             .then_some(())
-            .ok_or_else(|| "the listener has no TLS".to_owned());
+            .ok_or_else(|| "the listener does not use TLS".to_owned());
     }
     let logins = config.logins.get(&listener.name);
     if !logins.is_some_and(|logins| logins.mechanisms.contains(&Mechanism::Plain)) {
@@ -76,7 +80,8 @@ pub fn check(config: &ServerConfig, next: &Properties, name: &str) -> Result<(),
         return Ok(());
     }
     Err(format!(
-        "brokers log in to each other as {0}, so username, password and user_{0} have to stay as in the node's file",
+        "brokers authenticate to each other as {0}, so username, password and user_{0} must keep \
+         their values from server.properties",
         own.user
     ))
 }
@@ -116,7 +121,7 @@ mod tests {
             (
                 "listener.name.sasl_plaintext.ssl.keystore.location",
                 "/k".to_owned(),
-                "no TLS",
+                "does not use TLS",
             ),
             (
                 "listener.name.other.ssl.keystore.location",

@@ -57,7 +57,7 @@ impl NamedJaasFile {
         // A second `=` tells Java to read no other file.
         let path = path.trim_start_matches('=');
         let path = path.strip_prefix("file:").unwrap_or(path).to_owned();
-        let unreadable = |why: String| problem(&path, format!("it cannot be read: {why}"));
+        let unreadable = |why: String| problem(&path, format!("the file cannot be read: {why}"));
         let bytes = system.file(Path::new(&path)).map_err(unreadable)?;
         let text = text::decode(&bytes).map_err(|error| unreadable(error.to_string()))?;
         let file = JaasFile::parse(&text)
@@ -82,7 +82,7 @@ impl NamedJaasFile {
             // Any other word may be the rest of a password.
             let name = Some(unknown.module()).filter(|name| name.ends_with("LoginModule"));
             let reason = format!(
-                "{} is not a login module of Kafka, and classes cannot be loaded",
+                "{} is not a built-in login module, and Java classes cannot be loaded",
                 name.unwrap_or("a word after a semicolon or a brace")
             );
             return Err(problem(&self.path, reason));
@@ -125,7 +125,7 @@ fn problem(path: &str, reason: String) -> Problem {
         PROPERTY,
         Some(path),
         reason,
-        "correct the file, or its name in KAFKA_OPTS",
+        "correct the file, or its path in KAFKA_OPTS",
     )
 }
 

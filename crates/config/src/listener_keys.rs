@@ -25,9 +25,9 @@ pub(crate) fn known_in_file(name: &str) -> Option<&'static Key> {
 pub(crate) fn why_idle(name: &str) -> Option<&'static str> {
     let (listener, _) = split(name)?;
     match known_in_file(name) {
-        None => Some("No effect: listeners share one value."),
+        None => Some("No effect: this key cannot be set per listener."),
         Some(key) if OWN.contains(&key.name()) && listener.contains(char::is_uppercase) => {
-            Some("No effect: a listener's name is written in lower case here.")
+            Some("No effect: the listener name in a key must be in lower case.")
         }
         Some(_) => None,
     }

@@ -166,10 +166,11 @@ impl<'p> Reader<'p> {
 
     fn location(&self) -> Result<Location, Problem> {
         const REMEDY: &str =
-            "set it to the address of the identity provider's keys, as https://id.example.com/keys";
+            "set it to the identity provider's JWKS URL, such as https://id.example.com/keys";
         let Some((name, text)) = self.find(KEYS_URL) else {
             let reason = format!(
-                "listener {} has OAUTHBEARER, and nothing says whose tokens are good",
+                "listener {} enables OAUTHBEARER, which needs the identity provider's keys to \
+                 validate tokens",
                 self.listener
             );
             return Err(Problem::new(KEYS_URL, None, reason, REMEDY));
@@ -188,7 +189,8 @@ impl<'p> Reader<'p> {
         }
         let reason = "any issuer with one of the keys could let clients in";
         let remedy = format!(
-            "set it to the iss of good tokens, as https://id.example.com, or set {ANY_ISSUER}=true"
+            "set it to the expected issuer (iss claim), such as https://id.example.com, or set \
+             {ANY_ISSUER}=true"
         );
         Err(Problem::new(ISSUER, None, reason, remedy))
     }
@@ -202,10 +204,12 @@ impl<'p> Reader<'p> {
         if !audience.is_empty() || self.value(ANY_AUDIENCE)? == Some(Value::Boolean(true)) {
             return Ok(audience);
         }
-        let reason =
-            "a token that a client shows to any other service would let that service in here";
-        let remedy =
-            format!("set it to the aud of good tokens, as kafka, or set {ANY_AUDIENCE}=true");
+        let reason = "without an audience check, any other service that receives a client's token could \
+             use it to authenticate here";
+        let remedy = format!(
+            "set it to the expected audience (aud claim), such as kafka, or set \
+                 {ANY_AUDIENCE}=true"
+        );
         Err(Problem::new(AUDIENCE, None, reason, remedy))
     }
 
@@ -223,11 +227,11 @@ impl<'p> Reader<'p> {
             return Ok(());
         }
         let reason = match text.ends_with(UNSECURED) {
-            true => "it lets everyone in who can write a token",
-            false => "classes cannot be loaded",
+            true => "this handler accepts unsigned tokens, which anyone can create",
+            false => "Java classes cannot be loaded",
         };
         let remedy =
-            "take it out: signatures, issuer and audience of tokens are checked without it";
+            "remove it: the built-in validator checks the signature, issuer and audience of tokens";
         Err(Problem::new(&name, Some(text), reason, remedy))
     }
 
@@ -246,7 +250,7 @@ impl<'p> Reader<'p> {
             // It is that of another mechanism.
             _ if !is_own => return Ok(Vec::new()),
             Ok(jaas) => {
-                let reason = format!("{} is not the module of OAUTHBEARER", jaas.module());
+                let reason = format!("{} is not the login module for OAUTHBEARER", jaas.module());
                 return Err(wrong(reason));
             }
             Err(error) => return Err(wrong(error.to_string())),
@@ -316,7 +320,7 @@ mod tests {
             ),
             (
                 "sasl.oauthbearer.jwks.endpoint.url=https://a:s3cret@id.example.com/",
-                "a password in it",
+                "must not contain a user name",
             ),
             (
                 "listener.name.out.oauthbearer.sasl.server.callback.handler.class=com.example.Mine",
@@ -325,7 +329,7 @@ mod tests {
             (
                 "sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.internals.unsecured.\
                  OAuthBearerUnsecuredValidatorCallbackHandler",
-                "lets everyone in",
+                "accepts unsigned tokens",
             ),
             (
                 "sasl.oauthbearer.jwt.validator.class=com.example.Mine",
@@ -337,7 +341,7 @@ mod tests {
             ),
             (
                 "listener.name.out.oauthbearer.sasl.jaas.config=PlainLoginModule required user_a=s3cret;",
-                "not the module",
+                "not the login module",
             ),
         ] {
             let problem = read(&format!("{COMPLETE}{line}"))

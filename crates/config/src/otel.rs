@@ -64,7 +64,7 @@ impl Export {
         let endpoint = endpoint(address)?;
         let headers = headers(text(HEADERS).unwrap_or_default())?;
         if !headers.is_empty() && Location::parse(address) == Err(NoLocation::Open) {
-            let message = "everyone on the way to the endpoint can read them; use https://";
+            let message = "the headers are sent to the endpoint unencrypted; use https://";
             warnings.push(Warning::new(HEADERS, message));
         }
         let interval =
@@ -106,7 +106,7 @@ fn endpoint(address: &str) -> Result<Uri, Problem> {
     });
     whole.ok_or_else(|| {
         let reason = "it is no address that begins with http:// or https://";
-        let remedy = "write it as in http://collector:4318/v1/metrics";
+        let remedy = "set it to a URL such as http://collector:4318/v1/metrics";
         Problem::new(ENDPOINT, Some(address), reason, remedy)
     })
 }
@@ -121,7 +121,12 @@ fn headers(text: &str) -> Result<Vec<(String, String)>, Problem> {
     let all: Option<Vec<_>> = items(text).map(header).collect();
     all.ok_or_else(|| {
         let remedy = "write them as name=value,name=value";
-        Problem::new(HEADERS, None, "one of them is no HTTP header", remedy)
+        Problem::new(
+            HEADERS,
+            None,
+            "one of them is not a valid HTTP header",
+            remedy,
+        )
     })
 }
 

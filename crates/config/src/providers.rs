@@ -146,8 +146,8 @@ pub fn resolve_for_client(
 }
 
 fn hidden_problem(key: &str) -> Problem {
-    let reason = "a placeholder in it stands for nothing";
-    let remedy = format!("correct it, or what {PROVIDERS} says");
+    let reason = "a placeholder in the value cannot be resolved";
+    let remedy = format!("correct the placeholder, or the provider in {PROVIDERS}");
     Problem::new(key, Some("[hidden]"), reason, remedy)
 }
 
@@ -172,7 +172,7 @@ fn read_provider(
             .map(|text| (key, text.to_owned()))
     };
     let Some(class) = properties.get(&class_key).map(str::trim) else {
-        let reason = format!("{PROVIDERS} names {name}, and nothing says what that is");
+        let reason = format!("{PROVIDERS} lists {name}, but the provider has no class");
         let remedy = "set it to org.apache.kafka.common.config.provider.EnvVarConfigProvider, \
                       FileConfigProvider or DirectoryConfigProvider";
         return Err(Problem::new(&class_key, None, reason, remedy));
@@ -193,7 +193,7 @@ fn read_provider(
         _ => Err(Problem::new(
             &class_key,
             Some(class),
-            "no such provider is built in, and classes cannot be loaded",
+            "this provider is not built in, and Java classes cannot be loaded",
             "use EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider of \
              org.apache.kafka.common.config.provider",
         )),
@@ -203,7 +203,7 @@ fn read_provider(
 fn read_pattern(key: &str, text: &str) -> Result<Regex, Problem> {
     Regex::new(&format!("^(?:{text})$")).map_err(|_error| {
         let reason = "is no regular expression that this version understands";
-        Problem::new(key, Some(text), reason, "correct it, or take it out")
+        Problem::new(key, Some(text), reason, "correct or remove it")
     })
 }
 
@@ -218,8 +218,8 @@ fn read_paths(
         let path = Path::new(item);
         let real = path.is_absolute().then(|| system.real_path(path));
         real.flatten().ok_or_else(|| {
-            let reason = format!("{item} is no absolute path of something that exists");
-            Problem::new(&key, Some(&text), reason, "correct it, or take it out")
+            let reason = format!("{item} is not an absolute path, or does not exist");
+            Problem::new(&key, Some(&text), reason, "correct or remove it")
         })
     };
     items(&text).map(read).collect()
@@ -250,7 +250,7 @@ fn fill_in(
             .iter()
             .find(|(name, _)| name == placeholder.provider);
         let Some((_, provider)) = provider else {
-            let reason = format!("no provider is called {}", placeholder.provider);
+            let reason = format!("there is no config provider named {}", placeholder.provider);
             let remedy = format!(
                 "add it to {PROVIDERS}, with {PROVIDERS}.{}.class",
                 placeholder.provider
@@ -298,7 +298,7 @@ impl Provider {
     ) -> Result<String, Complaint> {
         let Placeholder { path, key, .. } = placeholder;
         let no_path = |form: &str| {
-            let reason = format!("{path:?} is no path");
+            let reason = format!("{path:?} is not a valid path");
             (reason, format!("write it as {form}"))
         };
         match self {
@@ -311,7 +311,7 @@ impl Provider {
                     return Err(not_allowed(key, "allowlist.pattern"));
                 }
                 system.variable(key).ok_or_else(|| {
-                    let reason = format!("the environment has no variable {key}");
+                    let reason = format!("the environment variable {key} is not set");
                     (reason, "set it, or correct the name".to_owned())
                 })
             }
@@ -328,8 +328,8 @@ impl Provider {
             }
             Self::Directory { .. } if path.is_empty() => Err(no_path("${provider:/folder:file}")),
             Self::Directory { .. } if Path::new(key).components().count() != 1 => {
-                let reason = format!("{key:?} is no name of a file");
-                Err((reason, "name a file in the folder".to_owned()))
+                let reason = format!("{key:?} is not a valid file name");
+                Err((reason, "name a file in the directory".to_owned()))
             }
             Self::Directory { allowed } => {
                 let file = Path::new(path).join(key);
@@ -368,12 +368,12 @@ fn unreadable(path: &str, why: &str) -> Complaint {
     let reason = format!("{path} cannot be read: {why}");
     (
         reason,
-        "correct the path, or let this user read it".to_owned(),
+        "correct the path, or give the server's user permission to read it".to_owned(),
     )
 }
 
 fn not_allowed(what: &str, parameter: &str) -> Complaint {
-    let reason = format!("{what} is not among what the provider may read");
+    let reason = format!("the provider is not allowed to read {what}");
     (
         reason,
         format!("add it to the provider's param.{parameter}"),

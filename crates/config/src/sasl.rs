@@ -118,8 +118,8 @@ impl Logins {
         }
         if mechanisms.is_empty() {
             let reason = format!(
-                "listener {listener} has SASL, and Kafka's default for it is GSSAPI, which is Kerberos and not \
-                 supported"
+                "listener {listener} uses SASL, and Kafka's default mechanism, GSSAPI (Kerberos), \
+                 is not supported"
             );
             let text = Some(text).filter(|text| !text.is_empty());
             return Err(Problem::new(&key, text, reason, REMEDY));
@@ -160,19 +160,20 @@ fn milliseconds(key: &str, text: &str) -> Result<Duration, Problem> {
             key,
             Some(text),
             reason,
-            "write it without a unit, as 3600000",
+            "write milliseconds without a unit, such as 3600000",
         )
     })?;
     Ok(Duration::from_millis(u64::try_from(number).unwrap_or(0)))
 }
 
-const REMEDY: &str = "write SCRAM-SHA-512, whose users are created with `kcli user create`";
+const REMEDY: &str = "set it to SCRAM-SHA-512, and create users with `kcli user create`";
 
 fn refused(key: &str, text: &str, name: &str) -> Problem {
     let reason = match name.to_uppercase().as_str() {
         "GSSAPI" => "GSSAPI is Kerberos, which is not supported".to_owned(),
         _ => format!(
-            "{name:?} is not a mechanism: there are SCRAM-SHA-512, SCRAM-SHA-256, OAUTHBEARER and PLAIN"
+            "{name:?} is not a supported SASL mechanism (SCRAM-SHA-512, SCRAM-SHA-256, \
+             OAUTHBEARER or PLAIN)"
         ),
     };
     Problem::new(key, Some(text), reason, REMEDY)
@@ -202,7 +203,7 @@ pub fn plain_users(
     let jaas = Jaas::parse(text).map_err(|error| wrong(error.to_string()))?;
     if jaas.module() != "PlainLoginModule" {
         return Err(wrong(format!(
-            "{} is not the module of PLAIN",
+            "{} is not the login module for PLAIN",
             jaas.module()
         )));
     }
@@ -258,7 +259,7 @@ mod tests {
     fn what_cannot_work_is_refused_with_a_remedy() {
         let jaas = "sasl.enabled.mechanisms=PLAIN\nlistener.name.out.plain.sasl.jaas.config=";
         for (text, reason) in [
-            ("", "Kafka's default for it is GSSAPI"),
+            ("", "Kafka's default mechanism, GSSAPI"),
             (
                 "sasl.enabled.mechanisms=SCRAM-SHA-256\nlistener.name.out.connections.max.reauth.ms=1h",
                 "not a whole number of milliseconds",
@@ -266,12 +267,12 @@ mod tests {
             ("sasl.enabled.mechanisms=GSSAPI", "GSSAPI is Kerberos"),
             (
                 "sasl.enabled.mechanisms=SCRAM",
-                "\"SCRAM\" is not a mechanism",
+                "\"SCRAM\" is not a supported SASL mechanism",
             ),
             ("sasl.enabled.mechanisms=PLAIN", "no user has a password"),
             (
                 &format!("{jaas}ScramLoginModule required;"),
-                "is not the module of PLAIN",
+                "is not the login module for PLAIN",
             ),
             (
                 &format!("{jaas}PlainLoginModule required username=a password=s3cret;"),

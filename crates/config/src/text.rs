@@ -46,13 +46,13 @@ fn decode_wide(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NoText>
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoText {
     /// They are UTF-32, which no editor writes by default.
-    #[error("is in UTF-32; save it as UTF-8")]
+    #[error("is encoded in UTF-32; save it as UTF-8")]
     Utf32,
     /// They begin like UTF-16, but are damaged.
     #[error("looks like UTF-16, but is damaged; save it as UTF-8")]
     Utf16,
     /// They contain zero bytes.
-    #[error("line {line}: a zero byte, which no text file has; save it as UTF-8")]
+    #[error("line {line}: contains a zero byte, so this is not a text file; save it as UTF-8")]
     Binary {
         /// The line number, beginning with 1.
         line: usize,

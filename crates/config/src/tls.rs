@@ -23,8 +23,9 @@ pub const KEYS: &[&str] = &[
 ];
 
 /// Why a change of these keys is refused while the node runs.
-pub(crate) const ONLY_IN_FILE: &str = "It is read when the node starts. A listener's stores change at run time as \
-                                       listener.name.NAME.ssl.keystore.* and ssl.truststore.*, or with their files.";
+pub(crate) const ONLY_IN_FILE: &str = "This key is read at startup. To change a listener's \
+     keystore or truststore at run time, set listener.name.NAME.ssl.keystore.* and \
+     ssl.truststore.*, or replace the files.";
 
 /// The keys that name listeners for HTTP or HTTPS.
 pub const HTTP_KEYS: [&str; 3] = [

@@ -140,9 +140,9 @@ pub fn outvoted_min_insync_replicas(file: &Properties, cluster: Option<&str>) ->
         None => "half of a topic's replicas, rounded up".to_owned(),
     };
     Some(format!(
-        "the file says {own}, but the whole cluster has one value, which is {holds}; the file counts only \
-         when a new cluster starts. To change it, set it on all brokers: kcli config set broker/default \
-         {MIN_INSYNC_REPLICAS}={own}"
+        "the file sets {own}, but the cluster-wide value is {holds}; the file applies only when a \
+         new cluster is created. To change the value for all brokers, run: kcli config set \
+         broker/default {MIN_INSYNC_REPLICAS}={own}"
     ))
 }
 

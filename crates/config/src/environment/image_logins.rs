@@ -104,8 +104,8 @@ impl ImageVariables<'_> {
             Problem::new(
                 variable,
                 Some(path),
-                format!("it cannot be read: {why}"),
-                "mount the file there",
+                format!("the file cannot be read: {why}"),
+                "mount the file at that path",
             )
         };
         Ok(text
@@ -194,13 +194,13 @@ impl ImageVariables<'_> {
                 .find(|listener| letters(listener) == letters(named))
             else {
                 let remedy = format!(
-                    "name one of {}",
+                    "set it to one of {}",
                     Vec::from_iter(listeners.clone()).join(", ")
                 );
                 return Err(Problem::new(
                     &variable,
                     Some(value),
-                    "it names no listener with TLS",
+                    "it does not name a TLS listener",
                     remedy,
                 ));
             };
@@ -222,13 +222,13 @@ impl ImageVariables<'_> {
         let extension = chosen.as_deref().unwrap_or("JKS").trim().to_lowercase();
         let wrong = |reason: String| {
             let remedy = format!(
-                "write JKS or PEM, and mount the files in {}",
+                "set it to JKS or PEM, and mount the files in {}",
                 BITNAMI_CERTIFICATES.join(" or ")
             );
             Problem::new(TLS_TYPE, chosen.as_deref(), reason, remedy)
         };
         if !["jks", "pem"].contains(&&*extension) {
-            return Err(wrong("it is not a type of store".to_owned()));
+            return Err(wrong("it is not a supported keystore type".to_owned()));
         }
         let find = |name: &str| {
             let mut paths = BITNAMI_CERTIFICATES
@@ -301,7 +301,7 @@ impl ImageVariables<'_> {
                 CLIENT_PASSWORDS,
                 shown,
                 reason,
-                "list them with commas between",
+                "separate the passwords with commas",
             ));
         };
         Ok(names.into_iter().zip(passwords).collect())
@@ -390,7 +390,7 @@ impl ImageVariables<'_> {
             && of_listener::own_text(self.properties, listener, &sasl::jaas_key(Mechanism::Plain))
                 .is_none()
         {
-            let reason = format!("nodes log in on the controllers' listener {listener}");
+            let reason = format!("nodes must authenticate on the controller listener {listener}");
             return Err(Problem::new(
                 CONTROLLER_PASSWORD,
                 None,

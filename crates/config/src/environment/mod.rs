@@ -73,7 +73,10 @@ fn read<'v>(
         let given = Given { value, ..given };
         let former = *keys.entry(key).or_insert(given);
         if former.value != value {
-            let message = format!("is ignored: {} says something else", former.variable);
+            let message = format!(
+                "is ignored: {} sets the same key to a different value",
+                former.variable
+            );
             warnings.push(Warning::new(given.variable, message));
         }
     }

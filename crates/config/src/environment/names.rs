@@ -71,7 +71,7 @@ pub(super) fn foreign(prefix: &str, mut variables: Vec<&str>) -> Warning {
     variables.sort_unstable();
     let ignored = match variables.len() {
         1 => "is ignored",
-        _ => "all of these are ignored",
+        _ => "all of these variables are ignored",
     };
     let message = if prefix == CONFLUENT {
         format!("{PREFIX}{CONFLUENT}_ is for Confluent's own server, and {ignored}")
@@ -79,7 +79,8 @@ pub(super) fn foreign(prefix: &str, mut variables: Vec<&str>) -> Warning {
         let first = variables.first().copied().unwrap_or_default();
         let ours = first.replacen(&format!("{prefix}_"), "", 1);
         format!(
-            "{PREFIX}{prefix}_ is another image's prefix, and {ignored}; here it is {PREFIX} alone, as in {ours}"
+            "{PREFIX}{prefix}_ is another image's prefix, and {ignored}; use the prefix {PREFIX} \
+             instead, as in {ours}"
         )
     };
     Warning::new(&variables.join(","), message)

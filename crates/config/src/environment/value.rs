@@ -28,12 +28,12 @@ pub(super) fn clean<'v>(
     let written = written.trim();
     let value = enclosed(written).map_or(written, str::trim);
     if value.len() < written.len() {
-        let message = "the quotes around the value are left out; take them out here too";
+        let message = "the quotes around the value are ignored; remove them";
         warnings.push(Warning::new(given.variable, message));
     }
     // Some keys have a meaning when they are empty, and log.dirs is refused then: the data belong somewhere.
     if value.is_empty() && known.is_some_and(|key| key.validate(value).is_err()) {
-        let message = "is empty, so the default counts";
+        let message = "is empty, so the default applies";
         warnings.push(Warning::new(given.variable, message));
         return None;
     }
@@ -54,7 +54,8 @@ pub(super) fn unescaped(key: &str, given: Given<'_>, warnings: &mut Vec<Warning>
             _ => return value,
         }
     }
-    let message = "a backslash in it is an escape, as in a properties file; write two for one that is to stay";
+    let message = "a backslash in the value is an escape character, as in a properties file; \
+         write two for a literal backslash";
     warnings.push(Warning::new(given.variable, message));
     value
 }

@@ -24,9 +24,10 @@ pub(super) fn leave_out(keys: &mut Keys<'_>, file: &Properties, warnings: &mut V
         return;
     }
     let message = match has_controllers {
-        true => "is ignored: the controllers keep the metadata",
+        true => "is ignored: the controllers store the metadata",
         false => {
-            "is ignored: this node is a cluster by itself and keeps its metadata; nothing here needs ZooKeeper"
+            "is ignored: this node is a single-node cluster that stores its own metadata, and \
+             does not need ZooKeeper"
         }
     };
     warnings.push(Warning::new(connect.variable, message));

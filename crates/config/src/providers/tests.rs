@@ -68,10 +68,13 @@ fn values_that_are_not_found_are_refused_with_key_reason_and_remedy() {
     let cases = [
         (
             rack("${env:NO}"),
-            "broker.rack=${env:NO}: the environment has no variable NO",
+            "broker.rack=${env:NO}: the environment variable NO is not set",
         ),
         (rack("${env:a:HOST}"), "have no path"),
-        (rack("${vault:x}"), "no provider is called vault"),
+        (
+            rack("${vault:x}"),
+            "there is no config provider named vault",
+        ),
         (
             rack("${file:/etc/s.properties:no}"),
             "/etc/s.properties has no key no",
@@ -81,7 +84,7 @@ fn values_that_are_not_found_are_refused_with_key_reason_and_remedy() {
             rack("${file:/no:rack}"),
             "/no cannot be read: there is no such file",
         ),
-        (rack("${dir:/run/secrets:../rack}"), "no name of a file"),
+        (rack("${dir:/run/secrets:../rack}"), "not a valid file name"),
         (
             format!("config.providers=v\n{}", rack("${v:x}")),
             "config.providers.v.class is not set",
@@ -98,21 +101,21 @@ fn values_that_are_not_found_are_refused_with_key_reason_and_remedy() {
                 "config.providers.env.param.allowlist.pattern=P.*\n{}",
                 rack("${env:HOST}")
             ),
-            "HOST is not among what the provider may read",
+            "the provider is not allowed to read HOST",
         ),
         (
             format!(
                 "config.providers.dir.param.allowed.paths=/etc\n{}",
                 rack("${dir:/etc:link}")
             ),
-            "/etc/link is not among",
+            "not allowed to read /etc/link",
         ),
         (
             format!(
                 "config.providers.dir.param.allowed.paths=etc\n{}",
                 rack("${dir:/etc:link}")
             ),
-            "no absolute path",
+            "not an absolute path",
         ),
     ];
     for (lines, complaint) in cases {
@@ -150,13 +153,19 @@ fn a_placeholder_in_a_key_without_effect_is_no_error() {
     // Only a number would do, so the reason is the variable that is missing.
     let mut properties = Properties::parse("num.io.threads=${env:NO}").expect("a file");
     let said = resolve(&mut properties, &TestSystem).expect_err("no number");
-    assert!(said.to_string().contains("no provider is called env"));
+    assert!(
+        said.to_string()
+            .contains("there is no config provider named env")
+    );
 }
 
 #[test]
 fn a_secret_with_something_like_a_placeholder_is_not_repeated() {
     let key = table::key(Scope::Broker, "sasl.jaas.config").expect("known");
-    let complaint = ("no provider is called hunter2".to_owned(), String::new());
+    let complaint = (
+        "there is no config provider named hunter2".to_owned(),
+        String::new(),
+    );
     let said = problem_of(key, "pw ${hunter2:b}", complaint).to_string();
     assert!(said.starts_with("sasl.jaas.config=[hidden]: "), "{said}");
     assert!(!said.contains("hunter2"), "{said}");

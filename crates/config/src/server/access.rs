@@ -39,7 +39,7 @@ pub(super) fn read(
     if !CLASSES.contains(&class) {
         let reason = "classes cannot be loaded, and this is not the authorizer that is built in";
         let remedy = format!(
-            "write {}, or take the key out to run without authorization",
+            "write {}, or remove the key to run without authorization",
             CLASSES[0]
         );
         return Err(Problem::new(CLASS, Some(class), reason, remedy));
@@ -52,13 +52,14 @@ pub(super) fn read(
     let names = text.as_deref().unwrap_or_default().split(';');
     for name in names.map(str::trim).filter(|name| !name.is_empty()) {
         let Some(principal) = Principal::parse(name) else {
-            let reason = format!("{name:?} has no type");
-            let remedy = format!("write User:{name}, and semicolons between users");
+            let reason = format!("{name:?} has no principal type");
+            let remedy = format!("write User:{name}, and separate principals with semicolons");
             return Err(Problem::new(SUPER_USERS, text.as_deref(), reason, remedy));
         };
         if principal.name().contains(",User:") {
             let message = format!(
-                "{name} is a single user, whose name has commas; write semicolons between users"
+                "{name} is read as a single principal whose name contains commas; separate \
+                 principals with semicolons"
             );
             warnings.push(Warning::new(SUPER_USERS, message));
         }
@@ -84,12 +85,13 @@ pub(super) fn check_nodes(
         let asks = !text.is_none_or(|it| it.is_empty() || it.eq_ignore_ascii_case("none"));
         if listener.protocol == SecurityProtocol::Ssl && !asks {
             let reason = format!(
-                "nodes call each other on listener {}, and with an authorizer they have to show a certificate",
+                "nodes connect to each other on listener {}, and with an authorizer they must \
+                 authenticate with a certificate (mTLS)",
                 listener.name
             );
             let remedy = format!(
-                "set listener.name.{}.{CLIENT_AUTH}=required, or requested if clients without a certificate use it too; \
-                 and name all nodes in {SUPER_USERS}",
+                "set listener.name.{}.{CLIENT_AUTH}=required, or requested if clients without a \
+                 certificate also use the listener; and list all nodes in {SUPER_USERS}",
                 listener.name.to_lowercase()
             );
             return Err(Problem::new(CLIENT_AUTH, text, reason, remedy));

@@ -141,7 +141,7 @@ fn choose_defaults(properties: &mut Properties, surroundings: &Surroundings) -> 
         if !is_set(properties, "listeners") {
             if let Some(variable) = properties.variable(ADVERTISED) {
                 if let Some(everywhere) = listeners_like(properties.get(ADVERTISED)) {
-                    let message = format!("not set; {everywhere} follows from {variable}");
+                    let message = format!("not set; using {everywhere}, derived from {variable}");
                     worked_out = Some(Warning::new("listeners", message));
                     properties.set("listeners", everywhere);
                 }
@@ -187,7 +187,7 @@ fn listeners_like(advertised: Option<&str>) -> Option<String> {
 }
 
 fn read_node_id(reader: &Reader<'_>) -> Result<NodeId, Problem> {
-    let remedy = "give each node of the cluster a number of its own, from 0";
+    let remedy = "give each node of the cluster a unique ID of 0 or greater";
     let Some(text) = reader.text(NODE_ID) else {
         let reason = "a node of a quorum needs a number";
         return Err(Problem::new(NODE_ID, None, reason, remedy));
@@ -199,7 +199,7 @@ fn read_node_id(reader: &Reader<'_>) -> Result<NodeId, Problem> {
     }
     if reader.read::<i32>(BROKER_ID) != id {
         let reason = format!("{BROKER_ID} is {}", reader.read::<i32>(BROKER_ID));
-        let remedy = "give both the same value, or take broker.id out";
+        let remedy = "give both the same value, or remove broker.id";
         return Err(Problem::new(NODE_ID, Some(text), reason, remedy));
     }
     Ok(NodeId(id))
@@ -238,7 +238,7 @@ fn check_quorum(
         && first.protocol != listeners.called_controller
     {
         let reason = format!(
-            "it begins with {}, whose protocol is {}, and this controller listens on {} with {}",
+            "its first listener is {}, which uses {}, but this controller listens on {} with {}",
             controller_names[0], listeners.called_controller, first.name, first.protocol
         );
         let remedy = format!(
@@ -259,13 +259,13 @@ fn check_quorum(
     }
     let (reason, remedy) = if votes {
         (
-            "has node {id}, which is not a controller",
-            "take node {id} out, or add controller to process.roles",
+            "contains node {id}, which is not a controller",
+            "remove node {id}, or add controller to process.roles",
         )
     } else {
         (
-            "lacks node {id}, which is a controller",
-            "add {id}@host:port, or take controller out of process.roles",
+            "does not contain node {id}, which is a controller",
+            "add {id}@host:port, or remove controller from process.roles",
         )
     };
     let filled = |text: &str| text.replace("{id}", &node_id.to_string());
@@ -289,11 +289,11 @@ fn check_own_port(reader: &Reader<'_>, port: u16, listeners: &Listeners) -> Resu
         return Ok(());
     };
     let reason = format!(
-        "port {port} is that of listener {}, and {CONTROLLER_NAMES} begins with {}",
+        "port {port} belongs to listener {}, but the first listener in {CONTROLLER_NAMES} is {}",
         other.name, first.name
     );
     let remedy = format!(
-        "name the ports of {} here, or change the order there",
+        "use the ports of {} here, or change the order of the controller listeners",
         first.name
     );
     Err(Problem::new(VOTERS, reader.text(VOTERS), reason, remedy))
@@ -312,14 +312,14 @@ fn read_log_dirs(reader: &Reader<'_>) -> Result<Vec<PathBuf>, Problem> {
         let path = PathBuf::from(dir);
         if dir.is_empty() || paths.contains(&path) {
             let reason = "a directory is empty or stands here twice";
-            let remedy = "name each directory once";
+            let remedy = "list each directory only once";
             return Err(Problem::new(key, Some(&dirs.join(",")), reason, remedy));
         }
         paths.push(path);
     }
     if paths.is_empty() {
         let reason = "it is empty, so there is nowhere to keep data";
-        let remedy = "set it to a directory, or take it out";
+        let remedy = "set it to a directory, or remove it";
         return Err(Problem::new(key, reader.text(key), reason, remedy));
     }
     Ok(paths)
@@ -327,11 +327,11 @@ fn read_log_dirs(reader: &Reader<'_>) -> Result<Vec<PathBuf>, Problem> {
 
 fn warn_about_listeners(listeners: &Listeners, has_authorizer: bool, warnings: &mut Vec<Warning>) {
     let of_brokers = match has_authorizer {
-        true => "everyone who connects is User:ANONYMOUS",
-        false => "everyone who connects may do everything",
+        true => "every client is User:ANONYMOUS",
+        false => "every client has full access",
     };
     let of_brokers = listeners.broker.iter().map(|it| (it, of_brokers));
-    let of_controllers = "everyone who connects may change the whole cluster";
+    let of_controllers = "any client can change the whole cluster";
     let of_controllers = listeners.controller.iter().map(|it| (it, of_controllers));
     for (listener, consequence) in of_brokers.chain(of_controllers) {
         if listener.protocol == SecurityProtocol::Plaintext && !listener.bind.is_loopback() {
@@ -351,8 +351,9 @@ fn warn_about_listeners(listeners: &Listeners, has_authorizer: bool, warnings: &
     {
         if listener.protocol != SecurityProtocol::Plaintext && !listener.bind.is_loopback() {
             let message = format!(
-                "everyone who may log in on {}, clients with a certificate of the same issuer among them, may change the \
-                 whole cluster; set authorizer.class.name and super.users as on the brokers",
+                "any client that can authenticate on {}, including one with a certificate from \
+                 the same CA, can change the whole cluster; set authorizer.class.name and \
+                 super.users as on the brokers",
                 listener.name
             );
             warnings.push(Warning::new("super.users", message));
@@ -364,8 +365,8 @@ fn warn_about_passwords(listener: &Listener, logins: &Logins, warnings: &mut Vec
     let is_told = logins.mechanisms.contains(&Mechanism::Plain) && !listener.protocol.has_tls();
     if is_told && !listener.bind.is_loopback() {
         let message = format!(
-            "everyone on the way can read the passwords that clients send to {} with PLAIN; use SASL_SSL, or a SCRAM \
-             mechanism",
+            "the passwords that clients send to {} with PLAIN are not encrypted; use SASL_SSL, or \
+             a SCRAM mechanism",
             listener.name
         );
         warnings.push(Warning::new("sasl.enabled.mechanisms", message));
@@ -385,8 +386,8 @@ fn warn_about_advertised(listeners: &Listeners, warnings: &mut Vec<Warning>) {
             .find(|it| it.name == advertised.name);
         if bound.is_some_and(|bound| !bound.bind.is_loopback()) {
             let message = format!(
-                "clients on other machines reach {}, and are then told to use {}, which is \
-                 themselves; advertise an address that they can reach",
+                "clients on other machines can reach {}, but are then directed to {}, which is \
+                 their own machine; advertise an address that they can reach",
                 advertised.name, advertised.endpoint
             );
             warnings.push(Warning::new("advertised.listeners", message));
@@ -403,22 +404,26 @@ fn warn_about_voters(quorum: &Quorum, warnings: &mut Vec<Warning>) {
     if count % 2 == 0 {
         let survived = match count {
             2 => {
-                "two voters survive no failure: while either is down, no partition gets another leader and no topic \
-                 is created"
+                "two voters tolerate no failure: while either is down, no partition leader can be \
+                 elected and no topic can be created"
                     .to_owned()
             }
-            _ => format!("{count} voters survive no more failures than {}", count - 1),
+            _ => format!(
+                "{count} voters tolerate no more failures than {}",
+                count - 1
+            ),
         };
-        let message =
-            format!("{survived}; add one, for which a small machine without a broker will do");
+        let message = format!(
+            "{survived}; add a voter, which can be a dedicated controller on a small machine"
+        );
         warnings.push(Warning::new(key, message));
     }
 }
 
 fn missing_quorum_warning((key, value): (&str, i64)) -> Warning {
     let message = format!(
-        "{value} suggests one of several brokers, but {VOTERS} is not set, so this node is a cluster of its own; \
-         `raudal check-config` prints the lines to add"
+        "{value} suggests a cluster with several brokers, but {VOTERS} is not set, so this node \
+         is a single-node cluster; `raudal check-config` prints the lines to add"
     );
     Warning::new(key, message)
 }

@@ -81,18 +81,19 @@ pub(super) fn check(properties: &Properties) -> Findings {
         .filter(|(name, text)| is_secured && is_security_key_without_effect(name, text));
     findings.problems.extend(ignored.map(|(name, text)| {
         let reason = "it decides who is trusted or who a client is, and classes and providers cannot be loaded";
-        Problem::new(name, Some(text), reason, "take it out if the built-in behaviour is what you want")
+        Problem::new(name, Some(text), reason, "remove it to use the built-in behaviour")
     }));
     for (name, line) in properties.cut_short() {
         let message = format!(
-            "line {line}: a blank stands after the backslash at the end, so the next line does not belong to \
-             this one; take the blank out"
+            "line {line}: the final backslash is followed by a space, so the next line does not \
+             continue this one; remove the space"
         );
         findings.warnings.push(Warning::new(name, message));
     }
     for (name, line) in properties.repeated() {
-        let message =
-            format!("stands in the file with different values; that of line {line} counts");
+        let message = format!(
+            "is set more than once with different values; the value on line {line} applies"
+        );
         findings.warnings.push(Warning::new(name, message));
     }
     if findings.problems.is_empty() {
@@ -133,8 +134,8 @@ impl Findings {
             Ok(_) => {
                 if let Some(c) = text.chars().find(|c| is_invisible(*c)) {
                     let message = format!(
-                        "U+{:04X}, which nobody can see, is in the value; write the value anew if it does not \
-                         belong there",
+                        "the value contains the invisible character U+{:04X}; retype the value if \
+                         that is not intended",
                         u32::from(c)
                     );
                     self.warnings.push(Warning::new(name, message));
@@ -149,14 +150,15 @@ impl Findings {
             }
             // The rest of a line that was cut is read as a key, and may be a password or a part of a private key.
             Err(Invalid::UnknownKey { .. }) if is_fragment(name, text) => {
-                let message = "a line is neither a comment nor KEY=VALUE, and is ignored; does the line before it lack a backslash?";
+                let message = "a line is neither a comment nor KEY=VALUE, and is ignored; check \
+                     whether the previous line should end with a backslash";
                 self.warnings.push(Warning::new("[hidden]", message));
             }
             Err(Invalid::UnknownKey { .. }) => self.unknown(name, variable),
             Err(Invalid::Value { value, reason, .. })
                 if of_listener.is_some() || was_idle(name) =>
             {
-                let message = format!("{value}: {reason}; what makes no sense is ignored");
+                let message = format!("{value}: {reason}; the invalid value is ignored");
                 self.warnings.push(Warning::new(name, message));
             }
             Err(Invalid::Value { value, reason, .. }) => {
@@ -175,26 +177,26 @@ impl Findings {
         }
         if let Some((meant, hidden)) = invisible_character(name) {
             let message = format!(
-                "U+{:04X}, which nobody can see, is in the key, so that it is another one and is ignored; write \
-                 the key anew",
+                "the key contains the invisible character U+{:04X}, so it is not recognized and \
+                 is ignored; retype the key",
                 u32::from(hidden)
             );
             self.warnings.push(Warning::new(meant, message));
             return;
         }
         if let Some((_, newer)) = REPLACED.iter().find(|(older, _)| *older == name) {
-            let message = format!("is ignored: {newer} took its place");
+            let message = format!("is ignored: it was replaced by {newer}");
             self.warnings
                 .push(Warning::new(variable.unwrap_or(name), message));
             return;
         }
         if let Some(variable) = variable {
-            let message = format!("stands for {name}, which is not a known key, and is ignored");
+            let message = format!("maps to {name}, which is not a known key, and is ignored");
             self.warnings.push(Warning::new(variable, message));
             return;
         }
         let message = if GONE.contains(&name) {
-            "no longer means anything and is ignored; take it out".to_owned()
+            "is obsolete and is ignored; remove it".to_owned()
         } else if let Some(near) = nearest(Scope::Broker, name) {
             format!("is not a known key and is ignored; did you mean {near}?")
         } else {
@@ -240,7 +242,7 @@ fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> Problem {
         return Problem::new(name, value, reason, remedy);
     }
     let reason = "there is no ZooKeeper here: the controllers keep the metadata themselves";
-    let mut remedy = "take the zookeeper.* keys out".to_owned();
+    let mut remedy = "remove the zookeeper.* keys".to_owned();
     let has_quorum = KRAFT_KEYS.iter().any(|key| properties.get(key).is_some());
     if name == "zookeeper.connect" && !has_quorum {
         remedy += &format!(
@@ -257,8 +259,8 @@ fn remedy_for(name: &str) -> String {
     let default = table::key(Scope::Broker, name).and_then(|key| key.default_text());
     match default {
         Some(default) if !default.is_empty() => {
-            format!("correct it, or take it out for the default, {default}")
+            format!("correct it, or remove it to use the default, {default}")
         }
-        _ => "correct it, or take it out".to_owned(),
+        _ => "correct or remove it".to_owned(),
     }
 }

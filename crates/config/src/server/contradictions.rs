@@ -47,7 +47,7 @@ pub(super) fn check(properties: &Properties) -> Vec<Warning> {
         warn(
             QUEUED_BYTES,
             format!(
-                "no request of {REQUEST_BYTES}, {}, would fit",
+                "it is too small for a request of {REQUEST_BYTES}, which is {}",
                 whole(REQUEST_BYTES)
             ),
         );
@@ -55,7 +55,7 @@ pub(super) fn check(properties: &Properties) -> Vec<Warning> {
     if whole(MAX_PER_IP) == 0 && reader.text(OVERRIDES_PER_IP).is_none_or(str::is_empty) {
         warn(
             MAX_PER_IP,
-            format!("nobody could connect without {OVERRIDES_PER_IP}"),
+            format!("no client could connect without {OVERRIDES_PER_IP}"),
         );
     }
     warnings

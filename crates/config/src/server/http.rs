@@ -96,8 +96,9 @@ fn listeners(
     let mut listeners = Vec::new();
     for item in items.iter().filter(|item| !item.is_empty()) {
         let listener = parse(item).ok_or_else(|| {
-            let reason = format!("{item} is no address for HTTP");
-            let remedy = "write HTTP://host:port or HTTPS://host:port; without a host it binds every address";
+            let reason = format!("{item} is not a valid HTTP listener");
+            let remedy = "write HTTP://host:port or HTTPS://host:port; an empty host binds to all \
+                 interfaces";
             Problem::new(key, text, reason, remedy)
         })?;
         match taken
@@ -107,7 +108,7 @@ fn listeners(
             // A file that is older than this listener keeps its port.
             Some(_) if text.is_none() => {}
             Some((port, owner)) => {
-                let reason = format!("port {port} is that of {owner}");
+                let reason = format!("port {port} is already used by {owner}");
                 return Err(Problem::new(key, text, reason, "choose another port"));
             }
             None => listeners.push(listener),
@@ -139,13 +140,15 @@ fn warning(key: &'static str, listener: &Listener, has_logins: bool) -> Option<W
     }
     let consequence = match has_logins {
         true if key != LISTENERS => {
-            "it takes no passwords from there, so it refuses them all; use HTTPS"
+            "passwords are not accepted over such connections, so all remote requests are \
+             rejected; use HTTPS"
         }
-        false if key != LISTENERS => "everyone who connects may do there what kcli may",
+        false if key != LISTENERS => "any client has the same access there as with kcli",
         true => {
-            "it takes no passwords from there, so it shows them only /healthz/live, /healthz/ready and public metrics; use HTTPS"
+            "passwords are not accepted over such connections, so remote clients get only \
+             /healthz/live, /healthz/ready and public metrics; use HTTPS"
         }
-        false => "everyone who connects may do in the console what kcli may",
+        false => "any client has the same access in the console as with kcli",
     };
     let message = format!(
         "HTTP on {} is not encrypted, and reachable from other machines; {consequence}",
@@ -218,7 +221,7 @@ mod tests {
             .expect_err("one port")
             .to_string();
         assert!(
-            clash.contains("that of schema.registry.listeners"),
+            clash.contains("already used by schema.registry.listeners"),
             "{clash}"
         );
     }

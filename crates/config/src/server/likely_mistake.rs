@@ -6,9 +6,9 @@
 pub fn likely_mistake(text: &str) -> Option<&'static str> {
     let is_remark = |(at, _): (usize, &str)| text[..at].ends_with([' ', '\t']);
     if text.trim_start().starts_with(['"', '\'']) {
-        Some("the quotes are part of the value; take them out")
+        Some("the quotes are part of the value; remove them")
     } else if text.match_indices('#').any(is_remark) {
-        Some("what stands behind # is part of the value; give remarks a line of their own")
+        Some("the text after # is part of the value; put comments on a separate line")
     } else {
         None
     }
@@ -51,7 +51,7 @@ mod tests {
         );
         let refusal = start("num.partitions=3 # three").expect_err("no number");
         let text = refusal.to_string();
-        assert!(text.contains("give remarks a line of their own"), "{text}");
+        assert!(text.contains("put comments on a separate line"), "{text}");
     }
 
     #[test]
@@ -65,7 +65,7 @@ mod tests {
         let refusal = ServerConfig::new(properties, &surroundings).expect_err("no number");
         let text = refusal.to_string();
         assert!(
-            text.contains("(set by KAFKA_NODE_ID); what stands behind #"),
+            text.contains("(set by KAFKA_NODE_ID); the text after #"),
             "{text}"
         );
     }
@@ -76,7 +76,7 @@ mod tests {
         let why = |listener| config.why_idle(&format!("listener.name.{listener}.max.connections"));
         assert_eq!(why("plaintext"), None);
         assert!(why("PLAINTEXT").is_some_and(|why| why.contains("lower case")));
-        assert!(why("external").is_some_and(|why| why.contains("of that name")));
+        assert!(why("external").is_some_and(|why| why.contains("with that name")));
     }
 
     #[test]

@@ -123,8 +123,8 @@ fn read_listeners(text: &str, names: &Names) -> Result<Vec<Listener>, Problem> {
     for (name, bind) in read_addresses(LISTENERS, text)? {
         let protocol = protocol_of(LISTENERS, text, names, &name)?;
         if listeners.iter().any(|other| other.name == name) {
-            let reason = format!("listener {name} stands here twice");
-            let remedy = "give each listener a name of its own";
+            let reason = format!("listener {name} is listed twice");
+            let remedy = "give each listener a unique name";
             return Err(Problem::new(LISTENERS, Some(text), reason, remedy));
         }
         listeners.push(Listener {
@@ -159,7 +159,7 @@ fn read_addresses(key: &str, text: &str) -> Result<Vec<(String, Endpoint)>, Prob
     let mut addresses = Vec::new();
     for item in items(text) {
         let Some(address) = read(item) else {
-            let reason = format!("{item:?} is not a listener");
+            let reason = format!("{item:?} is not a valid listener");
             let remedy = "write it as NAME://host:port, for example PLAINTEXT://:9092";
             return Err(Problem::new(key, Some(text), reason, remedy));
         };
@@ -176,7 +176,7 @@ fn check_ports(text: &str, listeners: &[Listener]) -> Result<(), Problem> {
                     "listeners {} and {} share port {}",
                     other.name, one.name, one.bind.port
                 );
-                let remedy = "give each listener a port of its own";
+                let remedy = "give each listener a different port";
                 return Err(Problem::new(LISTENERS, Some(text), reason, remedy));
             }
         }
@@ -209,12 +209,12 @@ fn check_roles(
     }
     if roles.broker && !roles.controller && !controller.is_empty() {
         let reason = "a node that is only a broker cannot listen as a controller";
-        let remedy = "take the names in controller.listener.names out of listeners";
+        let remedy = "remove the names in controller.listener.names from listeners";
         return wrong(reason, remedy);
     }
     if !roles.broker && !broker.is_empty() {
-        let reason = format!("listener {} is not a controller's", broker[0].name);
-        let remedy = "list its name in controller.listener.names, or take it out of listeners";
+        let reason = format!("listener {} is not a controller listener", broker[0].name);
+        let remedy = "add its name to controller.listener.names, or remove it from listeners";
         return wrong(&reason, remedy);
     }
     let listens = |name: &String| controller.iter().any(|listener| listener.name == *name);
@@ -243,7 +243,7 @@ fn read_advertised(
                     continue;
                 }
                 let reason = format!("{name} is not one of the listeners");
-                let remedy = format!("add {name} to {LISTENERS}, or take it out here");
+                let remedy = format!("add {name} to {LISTENERS}, or remove it here");
                 return Err(Problem::new(ADVERTISED, Some(text), reason, remedy));
             };
             let endpoint = routable(ADVERTISED, text, endpoint, host_name)?;
@@ -295,9 +295,10 @@ fn routable(
     host_name: &str,
 ) -> Result<Endpoint, Problem> {
     if endpoint.is_unspecified() {
-        let reason = format!("nobody can connect to {}", endpoint.host);
+        let reason = format!("clients cannot connect to {}", endpoint.host);
         let remedy = format!(
-            "set {ADVERTISED} to an address that clients reach, for example PLAINTEXT://{host_name}:9092"
+            "set {ADVERTISED} to an address that clients can reach, for example \
+             PLAINTEXT://{host_name}:9092"
         );
         return Err(Problem::new(key, Some(text), reason, remedy));
     }
@@ -324,7 +325,7 @@ fn read_inter_broker(
             INTER_BROKER,
             Some(name),
             reason,
-            "keep one of the two",
+            "set only one of the two",
         ));
     }
     let wanted = name.as_deref().or(protocol).unwrap_or("PLAINTEXT");

@@ -195,7 +195,10 @@ impl ServerConfig {
     #[must_use]
     pub fn why_idle(&self, name: &str) -> Option<&'static str> {
         if self.access.is_none() && KEYS_OF_ACCESS.contains(&name) {
-            return Some("No effect: there is no authorizer. Set authorizer.class.name for one.");
+            return Some(
+                "No effect: there is no authorizer. Set authorizer.class.name to enable \
+                 authorization.",
+            );
         }
         why_idle_in_file(name).or_else(|| {
             let (listener, key) = match of_listener::split(name) {
@@ -220,19 +223,25 @@ impl ServerConfig {
             let meant: Vec<SecurityProtocol> = meant.map(|(_, protocol)| protocol).collect();
             if listener.is_some() && meant.is_empty() {
                 return Some(
-                    "No effect: the node has no listener of that name to which it applies.",
+                    "No effect: the node has no listener with that name to which this key applies.",
                 );
             }
             if is_of_sasl && !meant.iter().any(|it| it.has_sasl()) {
-                return Some("No effect: no listener that it is for has SASL.");
+                return Some(
+                    "No effect: none of the listeners to which this key applies uses SASL.",
+                );
             }
             if is_of_tls && !meant.iter().any(|it| it.has_tls()) {
-                return Some("No effect: no listener that it is for speaks SSL.");
+                return Some(
+                    "No effect: none of the listeners to which this key applies uses TLS.",
+                );
             }
             let is_for_nodes = [TO_BROKERS, TO_CONTROLLERS].contains(&key);
             let is_used = |login: &NodeLogin| login.mechanism_key == key;
-            (is_for_nodes && !self.node_logins.values().any(is_used))
-                .then_some("No effect: this node logs in at no other one by it.")
+            (is_for_nodes && !self.node_logins.values().any(is_used)).then_some(
+                "No effect: this node does not use this mechanism to authenticate to \
+                     another node.",
+            )
         })
     }
 }

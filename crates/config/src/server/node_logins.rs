@@ -105,21 +105,22 @@ fn login(
     );
     let text = of_listener::text(properties, listener, &own);
     let Some(text) = text.or_else(|| of_listener::text(properties, listener, JAAS)) else {
-        let reason = format!("this node logs in at others on listener {listener}");
+        let reason = format!("this node must authenticate to other nodes on listener {listener}");
         return Err(Problem::new(&key, None, reason, remedy));
     };
     // The value has passwords.
     let wrong = |reason: String| Problem::new(&key, Some("[hidden]"), reason, remedy.clone());
     let jaas = Jaas::parse(text).map_err(|error| wrong(error.to_string()))?;
     if jaas.module() != module {
-        let reason = format!("{} is not the module of {mechanism}", jaas.module());
+        let reason = format!("{} is not the login module for {mechanism}", jaas.module());
         return Err(wrong(reason));
     }
     let option = |name: &str| {
         let value = jaas.option(name).filter(|value| !value.is_empty());
         value.map(str::to_owned).ok_or_else(|| {
             wrong(format!(
-                "has no {name}, with which this node logs in at others on listener {listener}"
+                "has no {name}, which this node needs to authenticate to other nodes on listener \
+                 {listener}"
             ))
         })
     };
@@ -141,24 +142,25 @@ fn mechanism(
     let text = text.filter(|text| !text.is_empty());
     let remedy = match key {
         TO_CONTROLLERS => {
-            "write PLAIN, with SASL_SSL for the listener so that nobody can read the passwords; or let nodes show a \
-             certificate instead: SSL for the listener, with ssl.client.auth=required"
+            "use PLAIN, with SASL_SSL on the listener to encrypt the passwords; or use mTLS: SSL \
+             on the listener, with ssl.client.auth=required"
         }
-        _ => "write SCRAM-SHA-512, or PLAIN",
+        _ => "use SCRAM-SHA-512 or PLAIN",
     };
     let known = text.and_then(|text| Mechanism::named(&text.to_uppercase()));
     let reason = match (text, known) {
         (_, Some(Mechanism::Plain)) => return Ok(Mechanism::Plain),
         (_, Some(scram @ Mechanism::Scram(_))) if key == TO_BROKERS => return Ok(scram),
         (_, Some(Mechanism::Scram(_))) => {
-            "controllers log in to each other before they can elect one, and know the users of SCRAM only afterwards"
+            "controllers must authenticate to each other before they elect a leader, and SCRAM \
+             credentials are available only after the election"
                 .to_owned()
         }
         (None, _) => format!(
-            "nodes log in to each other on listener {listener}, and Kafka's default for it is GSSAPI, which is Kerberos \
-             and not supported"
+            "nodes authenticate to each other on listener {listener}, and Kafka's default \
+             mechanism, GSSAPI (Kerberos), is not supported"
         ),
-        _ => "nodes cannot log in to each other with it".to_owned(),
+        _ => "nodes cannot authenticate to each other with this mechanism".to_owned(),
     };
     Err(Problem::new(key, text, reason, remedy))
 }
@@ -172,7 +174,7 @@ pub(super) fn restrict_to_plain(logins: &mut Logins, listener: &str) -> Result<(
         true => {
             let key = of_listener::join(listener, MECHANISMS);
             let reason =
-                "nodes log in to controllers with PLAIN, and the listener does not offer it";
+                "nodes authenticate to controllers with PLAIN, which the listener does not enable";
             let remedy = format!("write {key}=PLAIN");
             Err(Problem::new(&key, Some(&offered), reason, remedy))
         }
@@ -197,10 +199,10 @@ pub(super) fn check(
             && !policy.super_users.contains(&Principal::user(user))
         {
             let reason = format!(
-                "nodes log in to each other as {user} on listener {listener}, and with an authorizer only these users \
-                 speak as nodes"
+                "nodes authenticate to each other as {user} on listener {listener}, and with an \
+                 authorizer only super users can act as nodes"
             );
-            let remedy = format!("add User:{user}, with a semicolon between users");
+            let remedy = format!("add User:{user}, and separate principals with semicolons");
             let users = policy.super_users.iter().map(Principal::as_str);
             let users = users.collect::<Vec<_>>().join(";");
             let users = Some(&*users).filter(|users| !users.is_empty());
@@ -212,7 +214,8 @@ pub(super) fn check(
         if !own.mechanisms.contains(&mechanism) {
             let key = of_listener::join(listener, MECHANISMS);
             let reason = format!(
-                "nodes log in to each other on this listener with {mechanism} ({}), which it does not offer",
+                "nodes authenticate to each other on this listener with {mechanism} ({}), which \
+                 it does not enable",
                 login.mechanism_key
             );
             let remedy = format!("add {mechanism} to {key}, or to {MECHANISMS}");
@@ -221,8 +224,8 @@ pub(super) fn check(
         let is_known = own.users.get(user).is_some_and(|it| *it == login.password);
         if mechanism == Mechanism::Plain && !is_known {
             let message = format!(
-                "nodes with the same line would refuse this one: it logs in as {user}, and there is no user_{user} with \
-                 the same password"
+                "nodes with the same configuration would reject this node: it authenticates as \
+                 {user}, and there is no user_{user} with the same password"
             );
             warnings.push(Warning::new(&login.key, message));
         }

@@ -28,7 +28,7 @@ impl Roles {
         Err(Problem::new(
             ROLES,
             reader.text(ROLES),
-            "other keys describe a quorum, but not what this node is in it",
+            "other keys configure a quorum, so this node needs a role",
             "set it to broker, controller or broker,controller",
         ))
     }

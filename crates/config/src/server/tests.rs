@@ -217,14 +217,17 @@ fn invisible_characters_are_named_without_the_value() {
     );
     let messages: Vec<String> = config.warnings.iter().map(ToString::to_string).collect();
     for (key, what) in [
-        ("log.dirs", "U+200C, which nobody can see, is in the value"),
+        (
+            "log.dirs",
+            "the value contains the invisible character U+200C",
+        ),
         ("broker.rack", "U+0096"),
         ("ssl.keystore.password", "U+200B"),
-        ("node.id", "U+200B, which nobody can see, is in the key"),
+        ("node.id", "the key contains the invisible character U+200B"),
         ("num.partitions", "U+00A0"),
         (
             "group.max.size",
-            "line 7: a blank stands after the backslash",
+            "line 7: the final backslash is followed by a space",
         ),
     ] {
         let start = format!("{key}: {what}");
@@ -244,42 +247,42 @@ fn every_error_names_the_key_and_the_remedy() {
     let cases: &[(String, &str, &str)] = &[
         ("num.partitions=0".into(), "num.partitions=0: Value must be at least 1", "default, 1"),
         ("num.partitions=x".into(), "Not a number of type INT", "correct it"),
-        ("zookeeper.connect=z:2181".into(), "zookeeper.connect=z:2181: there is no ZooKeeper", "take the zookeeper.* keys out"),
-        ("authorizer.class.name=a.B".into(), "authorizer.class.name=a.B", "write org.apache.kafka.metadata.authorizer.StandardAuthorizer, or take the key out"),
-        ("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nsuper.users=alice".into(), "\"alice\" has no type", "write User:alice"),
+        ("zookeeper.connect=z:2181".into(), "zookeeper.connect=z:2181: there is no ZooKeeper", "remove the zookeeper.* keys"),
+        ("authorizer.class.name=a.B".into(), "authorizer.class.name=a.B", "write org.apache.kafka.metadata.authorizer.StandardAuthorizer, or remove the key"),
+        ("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nsuper.users=alice".into(), "\"alice\" has no principal type", "write User:alice"),
         ("listeners=PLAINTEX://:9092".into(), "no security protocol is known for listener PLAINTEX", "add PLAINTEX:PLAINTEXT"),
-        ("listeners=:9092".into(), "\":9092\" is not a listener", "NAME://host:port"),
-        ("listeners=SASL_SSL://:9092".into(), "Kafka's default for it is GSSAPI", "write SCRAM-SHA-512"),
-        (quorum.replace("C:PLAINTEXT", "C:SASL_SSL"), "Kafka's default for it is GSSAPI", "write SCRAM-SHA-512"),
-        ("process.roles=broker\nnode.id=2\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1\nlisteners=SASL_SSL://:1\nsasl.enabled.mechanisms=SCRAM-SHA-512".into(), "sasl.mechanism.inter.broker.protocol is not set: nodes log in to each other on listener SASL_SSL", "write SCRAM-SHA-512, or PLAIN"),
-        ("listeners=PLAINTEXT://:1,PLAINTEXT://:2".into(), "stands here twice", "a name of its own"),
-        ("listeners=PLAINTEXT://:1,A://:1\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,A:PLAINTEXT".into(), "share port 1", "a port of its own"),
-        ("listeners=PLAINTEXT://0.0.0.0:9092".into(), "nobody can connect to 0.0.0.0", "set advertised.listeners"),
-        ("advertised.listeners=PLAINTEXT://0.0.0.0:9092".into(), "nobody can connect to 0.0.0.0", "PLAINTEXT://box.example:9092"),
+        ("listeners=:9092".into(), "\":9092\" is not a valid listener", "NAME://host:port"),
+        ("listeners=SASL_SSL://:9092".into(), "Kafka's default mechanism, GSSAPI", "set it to SCRAM-SHA-512"),
+        (quorum.replace("C:PLAINTEXT", "C:SASL_SSL"), "Kafka's default mechanism, GSSAPI", "set it to SCRAM-SHA-512"),
+        ("process.roles=broker\nnode.id=2\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1\nlisteners=SASL_SSL://:1\nsasl.enabled.mechanisms=SCRAM-SHA-512".into(), "sasl.mechanism.inter.broker.protocol is not set: nodes authenticate to each other on listener SASL_SSL", "use SCRAM-SHA-512 or PLAIN"),
+        ("listeners=PLAINTEXT://:1,PLAINTEXT://:2".into(), "is listed twice", "a unique name"),
+        ("listeners=PLAINTEXT://:1,A://:1\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,A:PLAINTEXT".into(), "share port 1", "a different port"),
+        ("listeners=PLAINTEXT://0.0.0.0:9092".into(), "clients cannot connect to 0.0.0.0", "set advertised.listeners"),
+        ("advertised.listeners=PLAINTEXT://0.0.0.0:9092".into(), "clients cannot connect to 0.0.0.0", "PLAINTEXT://box.example:9092"),
         ("advertised.listeners=OTHER://h:1".into(), "OTHER is not one of the listeners", "add OTHER to listeners"),
         ("listener.security.protocol.map=A".into(), "\"A\" is not a listener name", "NAME:PLAINTEXT"),
         ("inter.broker.listener.name=X".into(), "X, which is not advertised", "set it to one of PLAINTEXT"),
-        ("inter.broker.listener.name=X\nsecurity.inter.broker.protocol=SSL".into(), "security.inter.broker.protocol is set as well", "keep one"),
+        ("inter.broker.listener.name=X\nsecurity.inter.broker.protocol=SSL".into(), "security.inter.broker.protocol is set as well", "set only one"),
         ("node.id=1\nbroker.id=2".into(), "broker.id is 2", "the same value"),
         ("node.id=-1".into(), "node.id=-1: Value must be at least 0", "correct it"),
         ("controller.quorum.voters=1@h:9093".into(), "process.roles is not set", "set it to broker"),
         ("process.roles=broker\nnode.id=1".into(), "cannot find the controllers", "host:port"),
-        ("process.roles=broker,controller\ncontroller.listener.names=C".into(), "node.id is not set", "a number of its own"),
+        ("process.roles=broker,controller\ncontroller.listener.names=C".into(), "node.id is not set", "a unique ID"),
         ("process.roles=proxy".into(), "String must be one of: broker, controller", "correct it"),
-        (format!("{}controller.quorum.voters=1@h:2\n", quorum.replace("=C\n", "=T,C\n").replace("C:PLAINTEXT", "T:SSL,C:PLAINTEXT").replace("C://:2", "C://:2,T://:3")), "port 2 is that of listener C, and controller.listener.names begins with T", "the ports of T"),
-        (format!("{quorum}controller.quorum.voters=2@h:2"), "lacks node 1", "add 1@host:port"),
+        (format!("{}controller.quorum.voters=1@h:2\n", quorum.replace("=C\n", "=T,C\n").replace("C:PLAINTEXT", "T:SSL,C:PLAINTEXT").replace("C://:2", "C://:2,T://:3")), "port 2 belongs to listener C, but the first listener in controller.listener.names is T", "the ports of T"),
+        (format!("{quorum}controller.quorum.voters=2@h:2"), "does not contain node 1", "add 1@host:port"),
         (format!("{quorum}controller.quorum.voters=1@h"), "is not id@host:port", "write it as"),
         (format!("{quorum}controller.quorum.voters=1@h:1,1@i:1"), "repeats a node id", "write it as"),
         (format!("{quorum}controller.quorum.bootstrap.servers=h"), "is not host:port", "write it as"),
-        ("process.roles=broker\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "has node 1", "take node 1 out"),
-        ("process.roles=controller\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "listener PLAINTEXT is not a controller's", "controller.listener.names"),
+        ("process.roles=broker\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "contains node 1", "remove node 1"),
+        ("process.roles=controller\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "listener PLAINTEXT is not a controller listener", "controller.listener.names"),
         ("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=1@h:1".into(), "no listener is in controller.listener.names", "C://:9093"),
         ("process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@h:1".into(), "controller.listener.names is not set", "CONTROLLER"),
-        ("log.dirs=/a,/a".into(), "stands here twice", "once"),
+        ("log.dirs=/a,/a".into(), "is listed twice", "once"),
         ("log.dirs=".into(), "log.dirs=: it is empty, so there is nowhere to keep data", "set it to a directory"),
-        ("log.dirs=\nlog.dir=/d".into(), "log.dirs=: it is empty", "take it out"),
+        ("log.dirs=\nlog.dir=/d".into(), "log.dirs=: it is empty", "remove it"),
         ("log.dir=".into(), "log.dir=: it is empty", "set it to a directory"),
-        ("zookeeper.ssl.keystore.password=hunter2".into(), "zookeeper.ssl.keystore.password=[hidden]: there is no", "take the zookeeper.* keys out"),
+        ("zookeeper.ssl.keystore.password=hunter2".into(), "zookeeper.ssl.keystore.password=[hidden]: there is no", "remove the zookeeper.* keys"),
     ];
     for (text, reason, remedy) in cases {
         let complaint = complaint(text);
@@ -411,7 +414,7 @@ fn values_that_contradict_each_other_are_named_and_the_node_starts() {
             "queued.max.request.bytes=1000",
             "1000: no request of socket.request.max.bytes, 104857600, would fit",
         ),
-        ("max.connections.per.ip=0", "0: nobody could connect"),
+        ("max.connections.per.ip=0", "0: no client could connect"),
     ] {
         let config = config(&format!("{text}\nlog.dirs=/d\n"));
         let mut messages = config.warnings.iter().map(|it| &it.message);
@@ -460,7 +463,7 @@ fn unknown_keys_are_warned_about_with_the_nearest_known_one() {
     assert_eq!(
         messages,
         [
-            "log.message.format.version: no longer means anything and is ignored; take it out",
+            "log.message.format.version: is obsolete and is ignored; remove it",
             "num.partition: is not a known key and is ignored; did you mean num.partitions?",
             "port: is ignored: listeners took its place",
             "what.is.this: is not a known key and is ignored",

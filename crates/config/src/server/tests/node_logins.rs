@@ -51,19 +51,19 @@ fn half_a_login_between_nodes_is_refused_with_what_to_write() {
         (
             "controller.protocol=PLAIN",
             "controller.protocol=SCRAM-SHA-512",
-            "sasl.mechanism.controller.protocol=SCRAM-SHA-512: controllers log in to each other before they can elect",
-            "write PLAIN, with SASL_SSL",
+            "sasl.mechanism.controller.protocol=SCRAM-SHA-512: controllers must authenticate to each other before they elect",
+            "use PLAIN, with SASL_SSL",
         ),
         (
             "broker.protocol=SCRAM-SHA-512",
             "broker.protocol=GSSAPI",
-            "nodes cannot log in to each other with it",
-            "write SCRAM-SHA-512, or PLAIN",
+            "nodes cannot authenticate to each other with this mechanism",
+            "use SCRAM-SHA-512 or PLAIN",
         ),
         (
             "broker.protocol=SCRAM-SHA-512",
             "broker.protocol=SCRAM-SHA-256",
-            "listener.name.nodes.scram-sha-256.sasl.jaas.config is not set: this node logs in at others",
+            "listener.name.nodes.scram-sha-256.sasl.jaas.config is not set: this node must authenticate to other nodes",
             "scram.ScramLoginModule required username=\"node\" password=\"its password\";",
         ),
         (
@@ -81,25 +81,25 @@ fn half_a_login_between_nodes_is_refused_with_what_to_write() {
         (
             "a.ScramLoginModule",
             "a.PlainLoginModule",
-            "is not the module of SCRAM-SHA-512",
+            "is not the login module for SCRAM-SHA-512",
             "ScramLoginModule",
         ),
         (
             "mechanisms=SCRAM-SHA-512,PLAIN",
             "mechanisms=PLAIN",
-            "SCRAM-SHA-512 (sasl.mechanism.inter.broker.protocol), which it does not offer",
+            "SCRAM-SHA-512 (sasl.mechanism.inter.broker.protocol), which it does not enable",
             "add SCRAM-SHA-512 to listener.name.nodes.sasl.enabled.mechanisms",
         ),
         (
             "mechanisms=SCRAM-SHA-512,PLAIN",
             "mechanisms=SCRAM-SHA-512",
-            "nodes log in to controllers with PLAIN",
+            "nodes authenticate to controllers with PLAIN",
             "write listener.name.locked.sasl.enabled.mechanisms=PLAIN",
         ),
         (
             "process.roles",
             &format!("{authorizer}super.users=User:n1\nprocess.roles"),
-            "super.users=User:n1: nodes log in to each other as nodo",
+            "super.users=User:n1: nodes authenticate to each other as nodo",
             "add User:nodo",
         ),
     ] {
@@ -115,7 +115,7 @@ fn half_a_login_between_nodes_is_refused_with_what_to_write() {
     assert!(
         warnings
             .iter()
-            .any(|it| it.contains("nodes with the same line would refuse this one")),
+            .any(|it| it.contains("nodes with the same configuration would reject this node")),
         "{warnings:?}"
     );
 }
