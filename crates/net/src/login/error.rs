@@ -14,7 +14,7 @@ use crate::tls::why_closed;
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
     /// The server has no such mechanism.
-    #[error("the server does not offer {wanted}: set sasl.mechanism to {}", one_of(.offered))]
+    #[error("the server does not enable the SASL mechanism {wanted}: set sasl.mechanism to {}", one_of(.offered))]
     NotOffered {
         /// What the client asked for.
         wanted: Mechanism,
@@ -22,7 +22,7 @@ pub enum Error {
         offered: Vec<String>,
     },
     /// The server does not say which of the two is wrong.
-    #[error("wrong user name or password: {user} cannot log in with {mechanism}")]
+    #[error("wrong user name or password: {user} cannot authenticate with {mechanism}")]
     Invalid {
         /// The name.
         user: String,
@@ -30,13 +30,13 @@ pub enum Error {
         mechanism: Mechanism,
     },
     /// The server does not say why.
-    #[error("the server refuses the token ({status}); its log says why")]
+    #[error("the server rejected the token ({status}); see the server's log for the reason")]
     TokenRefused {
         /// The server's word for it.
         status: String,
     },
     /// There is no token to log in with.
-    #[error("no token from {from} (sasl.oauthbearer.token.endpoint.url): {reason}")]
+    #[error("cannot obtain a token from {from} (sasl.oauthbearer.token.endpoint.url): {reason}")]
     NoToken {
         /// Where it should be.
         from: String,
@@ -50,35 +50,36 @@ pub enum Error {
     Impostor,
     /// The port is one without logins.
     #[error(
-        "the port needs no login: set security.protocol to PLAINTEXT, or to SSL if it speaks TLS"
+        "the listener does not use SASL: set security.protocol to PLAINTEXT, or to SSL if it uses \
+         TLS"
     )]
     NotNeeded,
     /// The port speaks TLS, and the client does not.
-    #[error("the port speaks TLS: set security.protocol=SASL_SSL")]
+    #[error("the listener uses TLS: set security.protocol=SASL_SSL")]
     Encrypted,
     /// The port speaks another protocol.
-    #[error("the port does not speak Kafka's protocol{}", .0)]
+    #[error("the port does not use the Kafka protocol{}", .0)]
     Foreign(&'static str),
     /// The server closed the connection instead of answering the first request.
     #[error(
-        "the port closed the connection at the first message of the login: if it speaks TLS, set \
-         security.protocol=SASL_SSL; if it needs no login, PLAINTEXT or SSL"
+        "the server closed the connection at the first SASL message: if the listener uses TLS, \
+         set security.protocol=SASL_SSL; if it does not use SASL, set PLAINTEXT or SSL"
     )]
     ClosedAtOnce,
     /// The server refuses for a reason of its own.
-    #[error("the server refused the login: {0}")]
+    #[error("SASL authentication failed: {0}")]
     Refused(String),
     /// An answer that does not follow the protocol.
-    #[error("the server's answer to the login is malformed: {0}")]
+    #[error("the server's SASL response is malformed: {0}")]
     Malformed(String),
     /// The server closed the connection.
-    #[error("the server closed the connection during the login")]
+    #[error("the server closed the connection during SASL authentication")]
     Closed,
     /// The stream failed.
-    #[error("the connection failed during the login: {0}")]
+    #[error("the connection failed during SASL authentication: {0}")]
     Io(Arc<io::Error>),
     /// The server took too long.
-    #[error("no login within {waited:?}")]
+    #[error("SASL authentication timed out after {waited:?}")]
     TimedOut {
         /// How long the client waited.
         waited: Duration,
@@ -136,7 +137,7 @@ impl Error {
 
 fn one_of(offered: &[String]) -> String {
     match offered {
-        [] => "another one (it names none)".to_owned(),
+        [] => "another mechanism (the server lists none)".to_owned(),
         offered => offered.join(" or "),
     }
 }

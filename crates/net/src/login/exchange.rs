@@ -50,7 +50,7 @@ impl<'io, IO: AsyncRead + AsyncWrite + Unpin> Exchange<'io, IO> {
         let decoded = frame::decode_response::<R>(answer.into(), version);
         let (correlation_id, response) = decoded.map_err(|error| malformed(&error))?;
         if correlation_id != self.correlation_id {
-            return Err(malformed(&"it answers another request"));
+            return Err(malformed(&"its correlation ID does not match the request"));
         }
         self.correlation_id += 1;
         Ok(response)

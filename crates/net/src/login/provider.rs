@@ -75,7 +75,8 @@ impl Provider {
         let checked = self.expected.check(token, &keys, now_ms);
         checked.map_err(|fault| match fault {
             Fault::UnknownKey if self.asks_for_keys() => Refused::NotYet(
-                "the keys of the identity provider are being fetched, and the token's may be among them",
+                "the token's signing key is unknown, and the identity provider's keys (JWKS) are \
+                 being refreshed",
             ),
             other => Refused::Token(other.to_string()),
         })
@@ -106,7 +107,7 @@ impl Provider {
             match keys {
                 Ok(keys) => {
                     if self.take(keys) || complained.is_some() {
-                        info!(listener, %location, "the keys of the identity provider are there");
+                        info!(listener, %location, "loaded the identity provider's keys (JWKS)");
                     }
                     (backoff, complained) = (self.schedule.backoff, None);
                     let _asked = timeout(self.schedule.refresh, self.wanted.notified()).await;
@@ -115,8 +116,9 @@ impl Provider {
                     if complained.as_ref() != Some(&reason) {
                         warn!(
                             listener, %location, reason,
-                            "no keys of the identity provider (sasl.oauthbearer.jwks.endpoint.url); those that were \
-                             fetched before stay"
+                            "cannot fetch the identity provider's keys \
+                             (sasl.oauthbearer.jwks.endpoint.url); any keys fetched earlier \
+                             remain in use"
                         );
                         complained = Some(reason);
                     }

@@ -85,9 +85,10 @@ impl Remote {
                 match answer.status {
                     StatusCode::OK => Ok(answer.body),
                     other if other.is_redirection() => Err(format!(
-                        "the server answers {other}, and redirects are not followed: configure the final address"
+                        "the server responded with {other}, and redirects are not followed: \
+                         configure the final URL"
                     )),
-                    other => Err(format!("the server answers {other}")),
+                    other => Err(format!("the server responded with {other}")),
                 }
             }
         }
@@ -102,7 +103,7 @@ impl Remote {
     /// The server may have got the body.
     pub async fn post(&self, headers: &[(String, String)], body: Bytes) -> Result<(), String> {
         let Location::Web(uri) = &self.location else {
-            return Err("it is a file".to_owned());
+            return Err("the URL refers to a file".to_owned());
         };
         let mut request = Request::post(target(uri));
         for (name, value) in headers {
@@ -110,7 +111,7 @@ impl Remote {
         }
         match self.ask(uri, request, body).await?.status {
             status if status.is_success() => Ok(()),
-            other => Err(format!("the server answers {other}")),
+            other => Err(format!("the server responded with {other}")),
         }
     }
 
@@ -130,7 +131,7 @@ impl Remote {
             .body(Full::new(body));
         let request = request.map_err(|error| error.to_string())?;
         let answered = timeout(PATIENCE, self.connect_and_send(uri, request)).await;
-        answered.unwrap_or_else(|_elapsed| Err(format!("no answer within {PATIENCE:?}")))
+        answered.unwrap_or_else(|_elapsed| Err(format!("no response within {PATIENCE:?}")))
     }
 
     async fn connect_and_send(

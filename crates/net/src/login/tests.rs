@@ -131,7 +131,7 @@ async fn a_mechanism_that_is_not_offered_is_answered_with_those_that_are() {
     let error = log_in_at(&offered, &account(Mechanism::Plain, "secret")).await;
     assert_eq!(
         error.expect_err("not offered").to_string(),
-        "the server does not offer PLAIN: set sasl.mechanism to SCRAM-SHA-512 or SCRAM-SHA-256"
+        "the server does not enable the SASL mechanism PLAIN: set sasl.mechanism to SCRAM-SHA-512 or SCRAM-SHA-256"
     );
 }
 

@@ -239,12 +239,12 @@ async fn why_there_is_no_token_is_said_without_the_secret() {
         ),
         (503, "", false, "503 Service Unavailable"),
         (429, "", false, "429 Too Many Requests"),
-        (200, "{}", true, "the answer has no access_token"),
+        (200, "{}", true, "the response has no access_token"),
         (
             200,
             "{\"access_token\":\"a\\nb\"}",
             true,
-            "there is no token, or more than one",
+            "expected exactly one token",
         ),
         (200, &"x".repeat(2 << 20), false, "length limit exceeded"),
     ] {

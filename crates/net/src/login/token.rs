@@ -133,14 +133,14 @@ impl TokenSource {
         if answer.status != StatusCode::OK {
             let denied: Option<Denied> = serde_json::from_slice(&answer.body).ok();
             let why = denied.map_or_else(String::new, |it| format!(": {}", shown(&it.error)));
-            let reason = format!("the server answers {}{why}", answer.status);
+            let reason = format!("the server responded with {}{why}", answer.status);
             let passes = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS];
             let is_final = answer.status.is_client_error() && !passes.contains(&answer.status);
             return Err(self.failed(reason, is_final));
         }
         let granted: Result<Granted, _> = serde_json::from_slice(&answer.body);
         let granted = granted
-            .map_err(|_error| self.failed("the answer has no access_token".to_owned(), true))?;
+            .map_err(|_error| self.failed("the response has no access_token".to_owned(), true))?;
         let token = self.checked(&granted.access_token, true)?;
         let life = granted.expires_in.and_then(|it| match it {
             serde_json::Value::String(text) => text.trim().parse().ok(),
@@ -163,7 +163,7 @@ impl TokenSource {
         let is_one = !token.is_empty() && token.chars().all(|c| c.is_ascii_graphic());
         match is_one {
             true => Ok(token.to_owned()),
-            false => Err(self.failed("there is no token, or more than one".to_owned(), is_final)),
+            false => Err(self.failed("expected exactly one token".to_owned(), is_final)),
         }
     }
 

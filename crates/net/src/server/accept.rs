@@ -210,7 +210,7 @@ impl<S: Service> Server<S> {
                 listener = %self.name,
                 address = %ip,
                 max_count,
-                "a client is refused: too many connections from its address (max.connections.per.ip)"
+                "rejected a client: too many connections from its address (max.connections.per.ip)"
             );
             return;
         }
@@ -223,7 +223,8 @@ impl<S: Service> Server<S> {
             warn!(
                 listener = %self.name,
                 address = %ip,
-                "a client is refused: too many new connections from its address (connection_creation_rate)"
+                "rejected a client: too many new connections from its address \
+                 (connection_creation_rate)"
             );
             connections.hold(stream, pause);
             return;
@@ -233,7 +234,7 @@ impl<S: Service> Server<S> {
             return;
         };
         if let Err(error) = set_options(&stream, &self.shared.limits) {
-            debug!(%peer, %error, "cannot set all options of the socket");
+            debug!(%peer, %error, "cannot set all socket options");
         }
         let context = ConnectionContext {
             id: next_connection_id(),
@@ -250,7 +251,7 @@ impl<S: Service> Server<S> {
             warn!(
                 listener = %self.name,
                 address = %ip,
-                "a client is refused: too many files are open; raise LimitNOFILE or ulimit -Hn"
+                "rejected a client: too many files are open; raise LimitNOFILE or ulimit -Hn"
             );
             return;
         }
@@ -318,7 +319,7 @@ impl<S: Service> Server<S> {
             Ok((_id, Some(resting))) => return self.on_resting(connections, resting),
             Err(failed) if failed.is_panic() => {
                 self.counters.panicked.fetch_add(1, Ordering::Relaxed);
-                error!(listener = %self.name, %failed, "a connection's task panicked; it is closed");
+                error!(listener = %self.name, %failed, "closed a connection because its task panicked");
             }
             Ok(_) | Err(_) => {}
         }
@@ -341,7 +342,7 @@ impl<S: Service> Server<S> {
     }
 
     fn on_lost(&self, connections: &mut Connections, ip: IpAddr, error: &io::Error) {
-        warn!(listener = %self.name, %ip, %error, "a connection at rest is lost");
+        warn!(listener = %self.name, %ip, %error, "lost an idle connection");
         self.on_closed(connections, ip);
     }
 
@@ -390,7 +391,7 @@ impl<S: Service> Server<S> {
         ) {
             return;
         }
-        warn!(listener = %self.name, %error, "cannot accept connections for the moment");
+        warn!(listener = %self.name, %error, "temporarily unable to accept connections");
         if !descriptors::are_used_up(error) || !self.make_room(connections) {
             sleep(ACCEPT_PAUSE).await;
         }
@@ -404,8 +405,8 @@ impl<S: Service> Server<S> {
         };
         warn!(
             listener = %self.name,
-            "too many files are open, so the connections that are silent for longest are closed; \
-             raise LimitNOFILE or ulimit -Hn"
+            "too many files are open, so the longest-idle connections are closed; raise \
+             LimitNOFILE or ulimit -Hn"
         );
         self.on_rest_ended(connections, &resting, &CloseReason::Crowded);
         true

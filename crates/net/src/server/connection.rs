@@ -55,10 +55,10 @@ pub enum CloseReason {
     #[error("{0}")]
     Refused(&'static str),
     /// It was silent for longer than the others, and a new connection needs its file descriptor.
-    #[error("makes room for a new connection")]
+    #[error("evicted to free a file descriptor for a new connection")]
     Crowded,
     /// It did not log in.
-    #[error("no login within {0:?}")]
+    #[error("not authenticated within {0:?}")]
     Outside(Duration),
     /// No traffic for `connections.max.idle.ms`.
     #[error("idle for {0:?}")]
@@ -316,7 +316,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                 let is_over = self.visitor.as_ref().is_some_and(|it| it.is_over());
                 if self.is_outside() || is_over {
                     log_refused_node(&self.context);
-                    return Err(CloseReason::Refused("HTTP/2 without a login"));
+                    return Err(CloseReason::Refused("HTTP/2 without authentication"));
                 }
                 return Ok(Next::Preface);
             }
@@ -440,7 +440,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                     true => log_refused_login(&self.context, &reason),
                     false => head.log_refused(&self.context, &reason),
                 }
-                self.stage = Stage::Closing(Some("no login"));
+                self.stage = Stage::Closing(Some("not authenticated"));
                 // Those who guess passwords wait, too.
                 let delay = gate.failure_delay;
                 Reply::Later(Box::pin(async move {
@@ -502,7 +502,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             self.slots.pop_front();
             match reply {
                 Some(answer) => self.push(answer),
-                None => return self.abandon("request was given up"),
+                None => return self.abandon("request was abandoned"),
             }
         }
     }

@@ -101,7 +101,7 @@ async fn shake_hands(
             part(socket).await;
         }
         Err(_elapsed) => {
-            log_refused_handshake(context, "it began a handshake and did not go on");
+            log_refused_handshake(context, "it did not complete the TLS handshake");
         }
     }
     None

@@ -181,8 +181,8 @@ impl Gate {
     /// What a client has to do that does not log in.
     pub(super) fn hint(&self) -> String {
         format!(
-            "it has to log in: set security.protocol to SASL_PLAINTEXT, or SASL_SSL if the listener has TLS, and \
-             sasl.mechanism to one of {}",
+            "it must authenticate: set security.protocol to SASL_PLAINTEXT, or SASL_SSL if the \
+             listener uses TLS, and sasl.mechanism to one of {}",
             self.names()
         )
     }
@@ -217,7 +217,9 @@ impl Gate {
             response.error_code = ErrorCode::UnsupportedSaslMechanism.to_wire();
             let asked: String = request.mechanism.chars().take(40).collect();
             let names = self.names();
-            let reason = format!("it wants the mechanism {asked:?}, and this listener has {names}");
+            let reason = format!(
+                "it requested the SASL mechanism {asked:?}, but this listener enables {names}"
+            );
             return Entry::Refused(encode(header, &response), reason);
         };
         visitor.login = Some(Attempt {
@@ -286,7 +288,7 @@ impl Gate {
                     && principal.is_some_and(|known| *known != user.principal)
                 {
                     return refused(
-                        "a client that logs in again has to stay the same user".to_owned(),
+                        "the principal cannot change during re-authentication".to_owned(),
                     );
                 }
                 let lifetime = self.lifetime(user.expires_ms);
@@ -296,7 +298,7 @@ impl Gate {
                 let lifetime_ms = i64::try_from(lifetime).unwrap_or(i64::MAX);
                 match reply(ErrorCode::None, None, answer, lifetime_ms) {
                     Some(answer) => Entry::In(answer, user),
-                    None => Entry::Refused(None, "the answer cannot be encoded".to_owned()),
+                    None => Entry::Refused(None, "the response cannot be encoded".to_owned()),
                 }
             }
             Err(Refused::Malformed(reason)) => refused(reason.to_owned()),
@@ -304,7 +306,7 @@ impl Gate {
                 refused(format!("{error} ({mechanism})"))
             }
             // Only the log says why.
-            Err(error @ Refused::Token(_)) => match refused("the token is refused".to_owned()) {
+            Err(error @ Refused::Token(_)) => match refused("the token was rejected".to_owned()) {
                 Entry::Refused(answer, _) if has_failed => Entry::Refused(answer, String::new()),
                 Entry::Refused(answer, _) => Entry::Refused(answer, error.to_string()),
                 other => other,
@@ -343,7 +345,7 @@ fn encode<M: Message>(header: &RequestHeader, response: &M) -> Option<Segments> 
 fn answer(segments: Option<Segments>) -> Entry {
     match segments {
         Some(segments) => Entry::Answer(segments),
-        None => Entry::Refused(None, "the answer cannot be encoded".to_owned()),
+        None => Entry::Refused(None, "the response cannot be encoded".to_owned()),
     }
 }
 

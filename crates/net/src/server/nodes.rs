@@ -110,16 +110,17 @@ async fn read(io: &mut (impl AsyncRead + Unpin)) -> Result<Option<Bytes>, Foreig
 fn of_prefix(prefix: [u8; 4]) -> Foreign {
     let (reason, answer): (_, &[u8]) = match &prefix {
         PREFACE => (
-            "it did not log in: on the caller, the first of controller.listener.names has to be the listener with \
-             SASL_PLAINTEXT or SASL_SSL",
+            "it did not authenticate: on the connecting node, the first listener in \
+             controller.listener.names must be the one with SASL_PLAINTEXT or SASL_SSL",
             &NO_LOGIN,
         ),
         [HANDSHAKE, 3, ..] => (
-            "it speaks TLS, and this port does not: on the caller, the first of controller.listener.names has to be the \
-             listener with SASL_PLAINTEXT, or the port that of the listener with TLS",
+            "it uses TLS, and this listener does not: on the connecting node, list the \
+             SASL_PLAINTEXT listener first in controller.listener.names, or use the port of the \
+             TLS listener",
             &[],
         ),
-        _ => ("it does not speak the protocol of logins", &[]),
+        _ => ("it did not send a SASL request", &[]),
     };
     Foreign {
         reason: reason.to_owned(),
@@ -204,11 +205,15 @@ mod tests {
     async fn callers_of_other_protocols_are_told_what_is_wrong() {
         let too_long = (65 * 1024_i32).to_be_bytes();
         for (first, reason, answer) in [
-            (&b"PRI * HTTP/2.0"[..], "it did not log in", &NO_LOGIN[..]),
-            (&[HANDSHAKE, 3, 1, 0], "it speaks TLS", &[]),
-            (&too_long, "does not speak the protocol of logins", &[]),
+            (
+                &b"PRI * HTTP/2.0"[..],
+                "it did not authenticate",
+                &NO_LOGIN[..],
+            ),
+            (&[HANDSHAKE, 3, 1, 0], "it uses TLS", &[]),
+            (&too_long, "did not send a SASL request", &[]),
             (API_VERSIONS, "malformed", &[]),
-            (DESCRIBE_QUORUM, "it has to log in", &[]),
+            (DESCRIBE_QUORUM, "it must authenticate", &[]),
         ] {
             let (mut caller, mut called) = duplex(1 << 10);
             caller.write_all(first).await.expect("open");

@@ -48,7 +48,7 @@ impl Head {
             api = header.api,
             version = header.version,
             reason = header.unsupported.as_deref().unwrap_or(reason),
-            "a client is refused"
+            "rejected a client"
         );
     }
 
@@ -62,12 +62,12 @@ impl Head {
         let key = i16::from_be_bytes([key_high, key_low]);
         let version = i16::from_be_bytes([high, low]);
         let (api, unsupported) = match ApiKey::from_wire(key) {
-            None => (key.to_string(), Some("there is no such API".to_owned())),
+            None => (key.to_string(), Some("the API key is unknown".to_owned())),
             Some(api) => {
                 let served = api.versions();
                 let unsupported = (!served.contains(&version)).then(|| {
                     let (first, last) = (served.start(), served.end());
-                    format!("only versions {first} to {last} are served")
+                    format!("only versions {first} to {last} are supported")
                 });
                 (api.name().to_owned(), unsupported)
             }
@@ -97,7 +97,7 @@ pub(super) fn log_refused_login(connection: &ConnectionContext, reason: &str) {
         listener = %connection.listener,
         address = %address(connection),
         reason,
-        "a client is refused"
+        "rejected a client"
     );
 }
 
@@ -106,8 +106,8 @@ pub(super) fn log_refused_node(connection: &ConnectionContext) {
     warn!(
         listener = %connection.listener,
         address = %address(connection),
-        "a caller is refused: it speaks HTTP/2, as brokers do among themselves, and did not log in; give all brokers \
-         the same inter.broker.listener.name and sasl.mechanism.inter.broker.protocol"
+        "rejected an unauthenticated inter-broker (HTTP/2) connection; give all brokers the same \
+         inter.broker.listener.name and sasl.mechanism.inter.broker.protocol"
     );
 }
 
@@ -124,7 +124,7 @@ pub(super) fn log_refused_frame(connection: &ConnectionContext, error: FrameErro
         address = %address(connection),
         reason = %error,
         spoken = protocol,
-        "a client is refused: this is not Kafka's protocol"
+        "rejected a client: it does not use the Kafka protocol"
     );
 }
 
@@ -141,8 +141,8 @@ pub(super) fn log_refused_plain(connection: &ConnectionContext, bytes: &[u8]) {
         address = %address(connection),
         client_id,
         spoken,
-        "a client is refused: this listener has TLS, so its clients need security.protocol=SSL, or \
-         SASL_SSL where they log in"
+        "rejected a client: this listener uses TLS, so its clients need security.protocol=SSL, or \
+         SASL_SSL with SASL"
     );
 }
 
@@ -152,7 +152,7 @@ pub(super) fn log_refused_handshake(connection: &ConnectionContext, reason: &str
         listener = %connection.listener,
         address = %address(connection),
         reason,
-        "a client is refused: there is no TLS connection with it"
+        "rejected a client: the TLS handshake failed"
     );
 }
 
@@ -166,8 +166,8 @@ fn address(connection: &ConnectionContext) -> IpAddr {
 fn protocol(length: u32) -> Option<&'static str> {
     match &length.to_be_bytes() {
         [0x16, 3, ..] => Some(
-            "TLS, and this listener has none: set security.protocol=PLAINTEXT in the client, or give it the port of a \
-             listener with SSL",
+            "TLS, which this listener does not use: set security.protocol=PLAINTEXT in the \
+             client, or connect to an SSL listener",
         ),
         b"GET " | b"HEAD" | b"POST" | b"PUT " | b"PRI " => Some("HTTP"),
         b"SSH-" => Some("SSH"),

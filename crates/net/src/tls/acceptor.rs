@@ -126,8 +126,7 @@ fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ServerConfi
 
 fn verifier(settings: &Settings, contents: &Contents) -> Result<ClientVerifier, Invalid> {
     let (Some(store), Some(bytes)) = (&settings.truststore, &contents.truststore) else {
-        let reason =
-            "is not set, and ssl.client.auth needs the issuers of the clients' certificates";
+        let reason = "is not set, and ssl.client.auth needs the CA certificates to verify clients";
         return Err(Invalid::new("ssl.truststore.location", reason));
     };
     let trusted = store.trusted(bytes, &settings.provider)?;
@@ -190,7 +189,7 @@ mod tests {
                 "/no/such cannot be read",
             ),
             (&[("ssl.keystore.location", &jks)], "old.jks is damaged"),
-            (&[pem, ("ssl.keystore.key", &other_key)], "does not belong"),
+            (&[pem, ("ssl.keystore.key", &other_key)], "does not match"),
             (
                 &[
                     pem,

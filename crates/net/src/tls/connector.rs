@@ -64,7 +64,7 @@ impl Connector {
         socket: TcpStream,
     ) -> io::Result<Stream<TlsStream<TcpStream>>> {
         let no_name = |_error| {
-            let reason = format!("no certificate can be for a host called {host:?}");
+            let reason = format!("{host:?} is not a valid host name for TLS");
             io::Error::new(io::ErrorKind::InvalidInput, reason)
         };
         let name = ServerName::try_from(host.to_owned()).map_err(no_name)?;

@@ -33,9 +33,8 @@ pub(super) fn decrypt(der: &[u8], password: &str) -> Result<Vec<u8>, String> {
         info.encryption_algorithm.oid.to_string(),
         info.encrypted_data.as_bytes(),
     );
-    let unsupported = || {
-        format!("has a key under an encryption scheme that is not supported ({scheme}); {REMEDY}")
-    };
+    let unsupported =
+        || format!("has a key with an unsupported encryption scheme ({scheme}); {REMEDY}");
     let key = if scheme == PBES2 {
         let key = EncryptedPrivateKeyInfoRef::try_from(der).map_err(|_error| unsupported())?;
         key.decrypt(password)
@@ -55,7 +54,8 @@ pub(super) fn decrypt(der: &[u8], password: &str) -> Result<Vec<u8>, String> {
     let key = key.filter(|key| PrivateKeyInfoRef::from_der(key).is_ok());
     key.ok_or_else(|| {
         format!(
-            "has an encrypted key that ssl.key.password does not open; with the right one, {REMEDY}"
+            "has an encrypted key that ssl.key.password does not decrypt; with the correct \
+             password, {REMEDY}"
         )
     })
 }

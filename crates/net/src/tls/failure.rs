@@ -12,15 +12,15 @@ pub(crate) fn why_refused(error: &io::Error) -> String {
     match (cause(error), error.kind()) {
         (Some(Error::InvalidCertificate(invalid)), _) => of_server_certificate(invalid),
         (Some(Error::InvalidMessage(_)), _) => {
-            "the port does not speak TLS: for Kafka without TLS set security.protocol=PLAINTEXT, or SASL_PLAINTEXT with a \
-             login"
+            "the listener does not use TLS: set security.protocol=PLAINTEXT, or SASL_PLAINTEXT \
+             with SASL"
                 .to_owned()
         }
         (Some(Error::PeerIncompatible(_)), _) => no_version(),
         (Some(other), _) => other.to_string(),
         (None, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {
-            "the port closed the connection at the first bytes of TLS: if it is one without TLS, set \
-             security.protocol=PLAINTEXT, or SASL_PLAINTEXT with a login"
+            "the server closed the connection at the start of the TLS handshake: if the listener \
+             does not use TLS, set security.protocol=PLAINTEXT, or SASL_PLAINTEXT with SASL"
                 .to_owned()
         }
         (None, _) => error.to_string(),
@@ -33,8 +33,9 @@ pub fn why_no_node(error: &io::Error) -> String {
     match (cause(error), error.kind()) {
         (Some(Error::InvalidMessage(_)), _)
         | (None, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {
-            "the port does not speak TLS, and the listener that this node expects there does: see \
-             listener.security.protocol.map there, and the port here"
+            "the remote listener does not use TLS, but this node expects it to: check \
+             listener.security.protocol.map on the remote node, and the port that this node \
+             connects to"
                 .to_owned()
         }
         _ => why_refused(error),
@@ -46,7 +47,7 @@ pub fn why_no_node(error: &io::Error) -> String {
 pub fn why_node_left(error: &io::Error) -> String {
     match (cause(error), error.kind()) {
         (None, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {
-            "the node closed the connection; its log says why".to_owned()
+            "the node closed the connection; see its log for the reason".to_owned()
         }
         _ => why_refused(error),
     }
@@ -66,24 +67,25 @@ pub fn why_closed(error: &io::Error) -> Option<String> {
     };
     Some(match alert {
         AlertDescription::CertificateRequired => {
-            "the server wants a certificate from its clients: set ssl.keystore.location".to_owned()
+            "the server requires a client certificate (mTLS): set ssl.keystore.location".to_owned()
         }
         AlertDescription::ProtocolVersion => no_version(),
         AlertDescription::UnknownCA => {
-            "the server does not trust the issuer of this client's certificate".to_owned()
+            "the server does not trust the CA of this client's certificate".to_owned()
         }
         AlertDescription::CertificateExpired => {
             "this client's certificate has expired, or is not valid yet".to_owned()
         }
         AlertDescription::HandshakeFailure => {
-            "the server refused the handshake: it may want a certificate (ssl.keystore.location) or another version \
-             of TLS (ssl.enabled.protocols)"
+            "the server rejected the TLS handshake: it may require a client certificate \
+             (ssl.keystore.location) or another TLS version (ssl.enabled.protocols)"
                 .to_owned()
         }
         AlertDescription::CertificateUnknown => {
-            "the server does not accept this client's certificate; its log says why".to_owned()
+            "the server rejected this client's certificate; see the server's log for the reason"
+                .to_owned()
         }
-        other => format!("the server refused the TLS connection ({other:?})"),
+        other => format!("the server rejected the TLS connection ({other:?})"),
     })
 }
 
@@ -91,24 +93,30 @@ pub fn why_closed(error: &io::Error) -> Option<String> {
 pub(crate) fn why_client_failed(error: &io::Error) -> String {
     match cause(error) {
         Some(Error::NoCertificatesPresented) => {
-            "it shows no certificate, and ssl.client.auth is required".to_owned()
+            "it presented no certificate, and ssl.client.auth is required".to_owned()
         }
         Some(Error::InvalidCertificate(invalid)) => {
-            format!("its certificate is not accepted: {}", of_certificate(invalid))
+            format!(
+                "its certificate is not accepted: {}",
+                of_certificate(invalid)
+            )
         }
         Some(Error::AlertReceived(AlertDescription::UnknownCA)) => {
-            "it does not trust the issuer of this listener's certificate: its truststore needs the issuer's".to_owned()
+            "it does not trust the CA of this listener's certificate: add the CA certificate to \
+             its truststore"
+                .to_owned()
         }
         Some(Error::AlertReceived(alert)) => format!(
-            "it does not accept this listener's certificate ({alert:?}): does that have the name that clients connect \
-             to?"
+            "it rejected this listener's certificate ({alert:?}): check that the certificate \
+             contains the host name that clients connect to"
         ),
         Some(Error::PeerIncompatible(PeerIncompatible::Tls12NotOfferedOrEnabled)) => no_version(),
         Some(Error::PeerIncompatible(what)) => {
-            format!("it has no version or cipher in common with this listener ({what:?})")
+            format!("it has no TLS version or cipher suite in common with this listener ({what:?})")
         }
         Some(other) => other.to_string(),
-        None => "it closed the connection during the handshake, as clients do that do not trust the certificate"
+        None => "it closed the connection during the handshake, possibly because it does not \
+             trust this listener's certificate"
             .to_owned(),
     }
 }
@@ -123,13 +131,14 @@ fn cause(error: &io::Error) -> Option<&Error> {
 }
 
 fn no_version() -> String {
-    "the two ends have no version of TLS in common: see ssl.enabled.protocols".to_owned()
+    "the client and the server have no TLS version in common: check ssl.enabled.protocols"
+        .to_owned()
 }
 
 fn of_server_certificate(invalid: &CertificateError) -> String {
     let remedy = match invalid {
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            ": ssl.truststore.location has to name a file with the issuer's"
+            ": set ssl.truststore.location to a file with the CA certificate"
         }
         _ => "",
     };
@@ -156,7 +165,9 @@ fn of_certificate(invalid: &CertificateError) -> String {
         CertificateError::UnknownIssuer => "its issuer is unknown".to_owned(),
         // As after an issuer was made anew under its old name.
         CertificateError::BadSignature => {
-            "its issuer has the name of one that is trusted, but another key, or it signs with MD5, DSA or RSA below 2048 bits".to_owned()
+            "its issuer has the name of a trusted CA but a different key, or signs with MD5, DSA \
+             or RSA below 2048 bits"
+                .to_owned()
         }
         CertificateError::Other(reason) => reason.0.to_string(),
         CertificateError::NotValidForNameContext {
@@ -167,7 +178,7 @@ fn of_certificate(invalid: &CertificateError) -> String {
                 [] => "no host".to_owned(),
                 names => names.join(", "),
             };
-            format!("it is for {names}, and not for {}", expected.to_str())
+            format!("it is valid for {names}, and not for {}", expected.to_str())
         }
         other => other.to_string(),
     }

@@ -47,7 +47,8 @@ async fn warn_before_the_end(
             warn!(
                 listener,
                 days,
-                "the certificate ends soon: replace its file, and new connections get the new one"
+                "the certificate expires soon: replace its file, and new connections will use the \
+                 new certificate"
             );
         }
         sleep(DAY).await;
@@ -76,11 +77,11 @@ pub async fn follow(
         sleep(LOOK_EVERY).await;
         match spawn_blocking(refresh.clone()).await {
             Ok(Ok(false)) => {}
-            Ok(Ok(true)) => info!(listener, "new connections get the new certificate"),
+            Ok(Ok(true)) => info!(listener, "reloaded the certificate for new connections"),
             Ok(Err(error)) => {
-                warn!(listener, %error, "the new certificate cannot be used; the old one stays");
+                warn!(listener, %error, "the new certificate cannot be used; the previous one remains in use");
             }
-            Err(error) => warn!(listener, %error, "the certificate's files cannot be looked at"),
+            Err(error) => warn!(listener, %error, "cannot check the certificate files for changes"),
         }
     }
 }

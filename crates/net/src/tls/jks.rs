@@ -77,11 +77,15 @@ pub(super) fn decrypt_key(encrypted: &[u8], password: &str) -> Result<Vec<u8>, &
     });
     if algorithm != Ok(KEY_PROTECTOR) {
         return Err(
-            "has a key of JCEKS, or a damaged one: convert the file with `keytool -importkeystore -deststoretype PKCS12`",
+            "has a JCEKS key or a damaged key: convert the file with `keytool -importkeystore \
+             -deststoretype PKCS12`",
         );
     }
     let key = jks::keyprotector::decrypt(encrypted, &utf16(password), <[u8]>::to_vec);
-    key.map_err(|_error| "has a key that its password does not open: set ssl.key.password, or else ssl.keystore.password")
+    key.map_err(|_error| {
+        "has a key that cannot be decrypted: check ssl.key.password, which \
+         defaults to ssl.keystore.password"
+    })
 }
 
 fn utf16(password: &str) -> Vec<u8> {

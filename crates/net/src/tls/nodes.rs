@@ -36,9 +36,9 @@ impl Acceptor {
                 let _sent = socket.write_all(&ALERT).await;
                 part(socket).await;
                 return Err(
-                    "it speaks without TLS, and this port wants it: on the caller, the first of \
-                     controller.listener.names has to be the listener with SSL or SASL_SSL; a client needs that \
-                     security.protocol"
+                    "it does not use TLS, which this listener requires: on a connecting node, the \
+                     first listener in controller.listener.names must be the one with SSL or \
+                     SASL_SSL; a client needs that security.protocol"
                         .to_owned(),
                 );
             }
@@ -88,7 +88,7 @@ mod tests {
         assert!(acceptor.admits_only_certified());
         for (keys, refusal) in [
             (&both[..], None),
-            (&[trust][..], Some("shows no certificate")),
+            (&[trust][..], Some("presented no certificate")),
         ] {
             let connector = Connector::new(&settings(keys)).expect("valid");
             let (caller, accepted) = pair().await;
@@ -121,7 +121,7 @@ mod tests {
             answer
         };
         let (refused, answer) = tokio::join!(acceptor.accept_node(accepted), answer);
-        assert!(refused.is_err_and(|why| why.contains("without TLS")));
+        assert!(refused.is_err_and(|why| why.contains("does not use TLS")));
         assert_eq!(answer, ALERT);
         let (caller, accepted) = pair().await;
         drop(caller);

@@ -28,8 +28,8 @@ impl Pem {
         let text = String::from_utf8_lossy(text);
         if text.contains(ENCRYPTED_BEFORE_PKCS8) {
             return Err(
-                "has a key that is encrypted in a way from before PKCS#8: convert it with `openssl pkcs8 -topk8 -in \
-                 KEY -out NEW`"
+                "has a key with legacy (pre-PKCS#8) encryption: convert it with `openssl pkcs8 \
+                 -topk8 -in KEY -out NEW`"
                     .to_owned(),
             );
         }
@@ -39,7 +39,7 @@ impl Pem {
         let mut pem = Self::default();
         for section in <(SectionKind, Vec<u8>)>::pem_slice_iter(text.as_bytes()) {
             // The parser's error may quote a key.
-            let damaged = |_error| "is not valid PEM: a part is cut off or damaged".to_owned();
+            let damaged = |_error| "is not valid PEM: a section is truncated or damaged".to_owned();
             let (kind, der) = section.map_err(damaged)?;
             match kind {
                 SectionKind::Certificate => pem.certificates.push(der.into()),

@@ -109,9 +109,14 @@ impl Settings {
         };
         let client = (peer.client_auth != ClientAuth::None).then_some(PeerRole::Client);
         for role in [PeerRole::Server].into_iter().chain(client) {
-            trusted.verify(chain, role, UnixTime::now()).map_err(|error| {
-                keystore.invalid(format!("has a certificate that other brokers would reject ({error}): add its issuer to all truststores first"))
-            })?;
+            trusted
+                .verify(chain, role, UnixTime::now())
+                .map_err(|error| {
+                    keystore.invalid(format!(
+                        "has a certificate that other brokers would reject \
+                     ({error}): add its CA to all truststores first"
+                    ))
+                })?;
         }
         Ok(())
     }
@@ -131,7 +136,7 @@ fn client_auth(text: Option<&str>) -> Result<ClientAuth, Invalid> {
         Some("required") => Ok(ClientAuth::Required),
         Some(other) => Err(Invalid::new(
             CLIENT_AUTH,
-            format!("{other:?} is unknown: write none, requested or required"),
+            format!("{other:?} is unknown: use none, requested or required"),
         )),
     }
 }
@@ -145,7 +150,7 @@ fn versions(text: Option<&str>) -> Result<Vec<&'static SupportedProtocolVersion>
             // Old files name them beside newer ones. To leave them out is safe.
             "TLSv1" | "TLSv1.1" => {}
             _ => {
-                let reason = format!("{name:?} is unknown: write TLSv1.2, TLSv1.3 or both");
+                let reason = format!("{name:?} is unknown: use TLSv1.2, TLSv1.3 or both");
                 return Err(Invalid::new(PROTOCOLS, reason));
             }
         }
@@ -164,7 +169,10 @@ fn checks_host(text: Option<&str>) -> Result<bool, Invalid> {
         Some(https) if https.eq_ignore_ascii_case("https") => Ok(true),
         Some(other) => Err(Invalid::new(
             HOST_CHECK,
-            format!("{other:?} is unknown: write https, or nothing to accept every host"),
+            format!(
+                "{other:?} is unknown: use https, or an empty value to disable host name \
+                 verification"
+            ),
         )),
     }
 }
@@ -198,16 +206,13 @@ mod tests {
         for (pairs, reason) in [
             (
                 &[(CLIENT_AUTH, "require")][..],
-                "write none, requested or required",
+                "use none, requested or required",
             ),
-            (&[(CLIENT_AUTH, "")], "write none, requested or required"),
+            (&[(CLIENT_AUTH, "")], "use none, requested or required"),
             (&[(PROTOCOLS, "TLSv1.1")], "add TLSv1.2"),
             (&[(PROTOCOLS, "TLSv1.2,SSLv3")], "\"SSLv3\" is unknown"),
-            (&[(HOST_CHECK, "http")], "write https"),
-            (
-                &[("ssl.keystore.type", "BCFKS")],
-                "write JKS, PKCS12 or PEM",
-            ),
+            (&[(HOST_CHECK, "http")], "use https"),
+            (&[("ssl.keystore.type", "BCFKS")], "use JKS, PKCS12 or PEM"),
             (
                 &[(CIPHER_SUITES, "TLS_RSA_WITH_AES_128_CBC_SHA")],
                 "use TLS_AES_256_GCM_SHA384",

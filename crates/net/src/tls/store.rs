@@ -69,8 +69,18 @@ impl Store {
         let value = match (text(KEY), text(CHAIN)) {
             (None, None) => None,
             (Some(key), Some(chain)) => Some((KEY, format!("{key}\n{chain}"))),
-            (Some(_), None) => return Err(Invalid::new(CHAIN, format!("{KEY} needs it too"))),
-            (None, Some(_)) => return Err(Invalid::new(KEY, format!("{CHAIN} needs it too"))),
+            (Some(_), None) => {
+                return Err(Invalid::new(
+                    CHAIN,
+                    format!("is required when {KEY} is set"),
+                ));
+            }
+            (None, Some(_)) => {
+                return Err(Invalid::new(
+                    KEY,
+                    format!("is required when {CHAIN} is set"),
+                ));
+            }
         };
         match (
             Self::new("ssl.keystore", value, text)?,
@@ -82,7 +92,7 @@ impl Store {
             })),
             (None, Some(_)) => Err(Invalid::new(
                 "ssl.certificate.location",
-                "ssl.key.location needs it too",
+                "is required when ssl.key.location is set",
             )),
             (None, None) => Ok(None),
         }
@@ -109,7 +119,7 @@ impl Store {
             Some("PEM") => Some(Format::Pem),
             Some("PKCS12") => Some(Format::Pkcs12),
             Some(other) => {
-                let reason = format!("{other} is not supported: write JKS, PKCS12 or PEM");
+                let reason = format!("{other} is not supported: use JKS, PKCS12 or PEM");
                 return Err(Invalid::new(format!("{name}.type"), reason));
             }
         };
@@ -118,7 +128,7 @@ impl Store {
             (Some(path), None) => Place::File(path.into()),
             (None, Some((key, pem))) => Place::Value { key, pem },
             (Some(_), Some((key, _))) => {
-                let reason = format!("{key} is set as well: keep one of the two");
+                let reason = format!("{key} is set as well: set only one of the two");
                 return Err(Invalid::new(format!("{name}.location"), reason));
             }
         };
@@ -160,7 +170,7 @@ impl Store {
         // rustls would compare them itself, but it cannot parse X.509 version 1.
         let certified = chain.first().and_then(public_key);
         if certified.is_none() || certified != key.public_key() {
-            return Err(self.invalid("has a key that does not belong to its first certificate"));
+            return Err(self.invalid("has a private key that does not match its first certificate"));
         }
         Ok(CertifiedKey::new(chain, key).into())
     }
@@ -248,7 +258,7 @@ impl Store {
             accepts_sha1: true,
         };
         TrustedCertificates::new(&certificates, signatures)
-            .ok_or_else(|| self.invalid("has no certificate of an issuer to trust"))
+            .ok_or_else(|| self.invalid("has no trusted CA certificate"))
     }
 
     /// As in Java, the integrity is not checked without a password.
@@ -285,10 +295,10 @@ impl Store {
         };
         match self.format {
             Some(Format::Pem) if found != Format::Pem => {
-                Err(self.invalid(format!("is not PEM, as {}.type says", self.name)))
+                Err(self.invalid(format!("is not PEM, which {}.type specifies", self.name)))
             }
             Some(Format::Pkcs12) if found == Format::Pem => {
-                Err(self.invalid(format!("is not PKCS12, as {}.type says", self.name)))
+                Err(self.invalid(format!("is not PKCS12, which {}.type specifies", self.name)))
             }
             _ => Ok(found),
         }

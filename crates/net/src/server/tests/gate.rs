@@ -328,7 +328,7 @@ async fn a_refused_token_is_answered_without_the_reason_and_one_that_may_be_good
     let refused = peer.show(b"\x01".to_vec()).await;
     assert_eq!(refused.error_code, 58);
     let text = refused.error_message.expect("a message");
-    assert_eq!(&*text, "Authentication failed: the token is refused");
+    assert_eq!(&*text, "Authentication failed: the token was rejected");
     assert!(peer.is_closed().await);
 
     let mut early = Peer::connect(&server).await;
