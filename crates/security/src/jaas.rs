@@ -26,7 +26,8 @@ pub enum JaasError {
     Empty,
     /// An option without a value. It is not named: it may be the rest of a password.
     #[error(
-        "has an option without a value: write option=\"value\", with quotation marks around blanks"
+        "has an option without a value: write option=\"value\", and quote values that contain \
+         spaces"
     )]
     NoValue,
     /// A quotation mark is missing.

@@ -34,12 +34,14 @@ enum Case {
 pub enum MappingError {
     /// Neither `DEFAULT` nor `RULE:pattern/replacement/`.
     #[error(
-        "{0:?} is no rule: write DEFAULT or RULE:pattern/replacement/, with L or U behind it if you like"
+        "{0:?} is not a valid rule: write DEFAULT or RULE:pattern/replacement/, optionally \
+         followed by L or U"
     )]
     NoRule(String),
     /// The pattern is not a regular expression, or one that is not supported.
     #[error(
-        "{0:?} is not a regular expression that is supported here: it may not look ahead, look back or repeat a group"
+        "{0:?} is not a supported regular expression: lookahead, lookbehind and backreferences \
+         are not supported"
     )]
     Pattern(String),
 }

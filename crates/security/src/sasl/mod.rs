@@ -30,7 +30,7 @@ pub enum Refused {
     #[error("the user name or the password is wrong")]
     Invalid,
     /// The token of an identity provider is wrong. The client is not told why.
-    #[error("the token is refused: {0}")]
+    #[error("the token was rejected: {0}")]
     Token(String),
     /// The server cannot judge the client yet: it should try again.
     #[error("{0}")]

@@ -29,7 +29,7 @@ impl<'m> Claim<'m> {
         }
         if !acts_as.is_empty() && acts_as != user {
             return Err(Refused::Malformed(
-                "PLAIN: a user may only act as themselves",
+                "PLAIN: the authorization ID must match the user name",
             ));
         }
         Ok(Self { user, password })

@@ -25,7 +25,9 @@ pub trait Accounts: Send + Sync {
     /// # Errors
     /// [`Refused::Token`], or [`Refused::NotYet`] if that may be different in a moment.
     fn bearer(&self, _token: &str) -> Result<Identity, Refused> {
-        Err(Refused::Token("there is no identity provider".to_owned()))
+        Err(Refused::Token(
+            "no identity provider is configured".to_owned(),
+        ))
     }
 }
 
@@ -169,7 +171,7 @@ fn show(message: &[u8], accounts: &dyn Accounts) -> Result<Step, Refused> {
         match claim.acts_as.is_empty() || claim.acts_as == identity.user {
             true => Ok(identity),
             false => Err(Refused::Token(
-                "its user may only act as themselves".to_owned(),
+                "the authorization ID must match the token's user".to_owned(),
             )),
         }
     });

@@ -40,7 +40,7 @@ pub struct Identity {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// The issuer may have a new key.
-    #[error("the token is signed with a key that is not known")]
+    #[error("the token is signed with an unknown key")]
     UnknownKey,
     /// Anything else, which stays wrong.
     #[error("{0}")]
@@ -68,14 +68,17 @@ impl Expected {
         let Some(algorithm) = algorithm else {
             let shown: String = header.alg.chars().take(20).collect();
             return Err(wrong(format!(
-                "its algorithm is {shown:?}, and only signatures with a private key count"
+                "its algorithm is {shown:?}, and only asymmetric signatures are accepted"
             )));
         };
         let mut named = keys.called(header.kid.as_deref()).peekable();
         if named.peek().is_none() {
             return Err(Fault::UnknownKey);
         }
-        let mut fault = wrong(format!("its key is not one for {}", header.alg));
+        let mut fault = wrong(format!(
+            "its signing key cannot be used with {}",
+            header.alg
+        ));
         let validation = self.validation(algorithm);
         for key in named.filter(|key| key.algorithms.contains(&algorithm)) {
             match jsonwebtoken::decode::<Map<String, Value>>(token, &key.key, &validation) {
@@ -122,13 +125,16 @@ impl Expected {
 
     fn explain(&self, error: &ErrorKind) -> String {
         match error {
-            ErrorKind::InvalidSignature => "its signature is wrong".to_owned(),
+            ErrorKind::InvalidSignature => "its signature is invalid".to_owned(),
             ErrorKind::InvalidIssuer => {
                 let issuer = self.issuer.as_deref().unwrap_or_default();
                 format!("its issuer (iss) is not {issuer}")
             }
             ErrorKind::InvalidAudience => {
-                format!("it is not for {} (aud)", self.audience.join(" or "))
+                format!(
+                    "its audience (aud) does not include {}",
+                    self.audience.join(" or ")
+                )
             }
             ErrorKind::MissingRequiredClaim(name) => format!("it has no {name}"),
             other => other_reason(other),
@@ -137,7 +143,7 @@ impl Expected {
 
     fn identity(&self, claims: &Map<String, Value>, now_ms: i64) -> Result<Identity, Fault> {
         let skew_ms = i64::try_from(self.skew.as_millis()).unwrap_or(i64::MAX);
-        let expires_ms = time(claims, "exp")?.ok_or_else(|| wrong("it has no exp"))?;
+        let expires_ms = time(claims, "exp")?.ok_or_else(|| wrong("it has no exp claim"))?;
         let latest_ms = expires_ms.saturating_add(skew_ms);
         if latest_ms <= now_ms {
             let ago = now_ms.saturating_sub(expires_ms) / 1000;
@@ -146,14 +152,19 @@ impl Expected {
         let begins_ms = time(claims, "nbf")?.unwrap_or(now_ms);
         if begins_ms > now_ms.saturating_add(skew_ms) {
             let ahead = begins_ms.saturating_sub(now_ms) / 1000;
-            return Err(wrong(format!("it is valid only in {ahead} s (nbf)")));
+            return Err(wrong(format!(
+                "it is not valid for another {ahead} s (nbf)"
+            )));
         }
         let name = &self.user_claim;
         let user = claims.get(name).and_then(Value::as_str).map(str::trim);
         let user = user.filter(|user| !user.is_empty());
-        let user = user.ok_or_else(|| wrong(format!("it names no user ({name})")))?;
+        let user = user.ok_or_else(|| wrong(format!("its {name} claim does not name a user")))?;
         if !claims.get(&self.scope_claim).is_none_or(are_scopes) {
-            return Err(wrong(format!("its {} are no scopes", self.scope_claim)));
+            return Err(wrong(format!(
+                "its {} claim is not a valid list of scopes",
+                self.scope_claim
+            )));
         }
         Ok(Identity {
             user: user.to_owned(),
@@ -176,7 +187,7 @@ fn other_reason(error: &ErrorKind) -> String {
         match error {
             ErrorKind::Base64(_) => "base64",
             ErrorKind::Json(_) | ErrorKind::Utf8(_) => "JSON",
-            ErrorKind::InvalidClaimFormat(_) => "a claim has another form",
+            ErrorKind::InvalidClaimFormat(_) => "a claim has an unexpected type",
             _ => "it is malformed",
         }
     )
@@ -191,7 +202,7 @@ fn header(token: &str) -> Result<Header, Fault> {
         serde_json::from_slice(&header).ok().filter(|_| is_whole)
     };
     read().ok_or_else(|| {
-        wrong("it is no JWT: three parts with dots between them, the first one JSON")
+        wrong("it is not a JWT: expected three parts separated by dots, the first of them JSON")
     })
 }
 
@@ -201,7 +212,7 @@ fn time(claims: &Map<String, Value>, name: &str) -> Result<Option<i64>, Fault> {
         return Ok(None);
     };
     let whole = value.as_i64().or_else(|| whole_seconds(value.as_f64()?));
-    let seconds = whole.ok_or_else(|| wrong(format!("its {name} is no time")))?;
+    let seconds = whole.ok_or_else(|| wrong(format!("its {name} claim is not a timestamp")))?;
     Ok(Some(seconds.saturating_mul(1000)))
 }
 

@@ -23,10 +23,10 @@ pub struct KeySet {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoKeys {
     /// It is something else.
-    #[error("it is no set of keys (JWKS): {{\"keys\":[…]}}")]
+    #[error("it is not a JSON Web Key Set (JWKS): expected {{\"keys\":[…]}}")]
     Foreign,
     /// There are only keys for encryption, secret ones, or of an unknown kind.
-    #[error("it has no public key for signatures, of the kinds RSA, EC or Ed25519")]
+    #[error("it has no RSA, EC or Ed25519 public key for signatures")]
     NoneFits,
 }
 

@@ -20,17 +20,16 @@ pub enum Location {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoLocation {
     /// It has another form.
-    #[error(
-        "it is neither an address that begins with https:// nor a file as in file:/etc/keys.json"
-    )]
+    #[error("it is neither an https:// URL nor a file URL such as file:/etc/keys.json")]
     Unknown,
     /// Everyone on the way could read or change what is sent.
     #[error(
-        "without TLS, others can read and change what comes from there; only this machine may do without"
+        "without TLS, the response can be read and modified in transit; http:// is allowed only \
+         for this machine"
     )]
     Open,
     /// The password would stand in logs.
-    #[error("it has a user name or a password in it")]
+    #[error("the URL must not contain a user name or a password")]
     Secret,
 }
 

@@ -59,7 +59,7 @@ pub(in crate::sasl) fn read_failure(answer: &[u8]) -> Result<String, Refused> {
     }
     let failure: Result<Failure, _> = serde_json::from_slice(answer);
     let failure = failure
-        .map_err(|_error| Refused::Malformed("OAUTHBEARER: the server's answer is malformed"))?;
+        .map_err(|_error| Refused::Malformed("OAUTHBEARER: the server's response is malformed"))?;
     Ok(failure
         .status
         .chars()

@@ -75,19 +75,25 @@ fn each_claim_is_checked_and_the_reason_is_for_the_log() {
         (json!({"iss": null}), "it has no iss"),
         (
             json!({"aud": "other"}),
-            "it is not for kafka or raudal (aud)",
+            "its audience (aud) does not include kafka or raudal",
         ),
         (json!({"aud": null}), "it has no aud"),
         (json!({"aud": 7}), "it has no aud"),
         (json!({"exp": null}), "it has no exp"),
         (json!({"exp": "soon"}), "it has no exp"),
         (json!({"exp": NOW_S - 30}), "it expired 30 s ago"),
-        (json!({"nbf": NOW_S + 31}), "it is valid only in 31 s (nbf)"),
-        (json!({"nbf": "soon"}), "its nbf is no time"),
-        (json!({"sub": null}), "it names no user (sub)"),
-        (json!({"sub": " "}), "it names no user (sub)"),
-        (json!({"sub": 7}), "it names no user (sub)"),
-        (json!({"scope": {"a": 1}}), "its scope are no scopes"),
+        (
+            json!({"nbf": NOW_S + 31}),
+            "it is not valid for another 31 s (nbf)",
+        ),
+        (json!({"nbf": "soon"}), "its nbf claim is not a timestamp"),
+        (json!({"sub": null}), "its sub claim does not name a user"),
+        (json!({"sub": " "}), "its sub claim does not name a user"),
+        (json!({"sub": 7}), "its sub claim does not name a user"),
+        (
+            json!({"scope": {"a": 1}}),
+            "its scope claim is not a valid list of scopes",
+        ),
     ] {
         let token = provider.sign("one", &claims(&changes));
         assert_eq!(
@@ -140,15 +146,15 @@ fn only_signatures_with_the_private_key_count() {
     let claims = claims(&json!({}));
     assert_eq!(
         refused(&wrong.sign("one", &claims)),
-        "its signature is wrong"
+        "its signature is invalid"
     );
     // A key of another kind than the algorithm that the token names.
     assert_eq!(
         refused(&right.sign("two", &claims)),
-        "its key is not one for ES256"
+        "its signing key cannot be used with ES256"
     );
 
-    let only_private = "only signatures with a private key count";
+    let only_private = "only asymmetric signatures are accepted";
     for algorithm in ["none", "None", "", "HS256"] {
         let text = unsigned(&json!({"alg": algorithm, "kid": "one"}), &claims);
         assert!(refused(&format!("{text}.")).ends_with(only_private));
@@ -166,7 +172,7 @@ fn only_signatures_with_the_private_key_count() {
         assert!(refused(&token).ends_with(only_private));
     }
     let changed = right.sign("one", &claims).replacen('.', ".e30", 1);
-    assert_eq!(refused(&changed), "its signature is wrong");
+    assert_eq!(refused(&changed), "its signature is invalid");
 }
 
 #[test]

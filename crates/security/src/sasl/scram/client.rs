@@ -50,13 +50,13 @@ impl ClientFirst {
         let own = challenge.nonce.strip_prefix(&*self.nonce);
         if own.is_none_or(str::is_empty) {
             return Err(Refused::Malformed(
-                "SCRAM: the server answers another login",
+                "SCRAM: the server's nonce does not match the client's",
             ));
         }
         // With fewer, an impostor could guess the password from the proof.
         if !(ITERATIONS_MIN..=ITERATIONS_MAX).contains(&challenge.iterations) {
             return Err(Refused::Malformed(
-                "SCRAM: the server asks for too few or too many iterations",
+                "SCRAM: the server's iteration count is outside the allowed range",
             ));
         }
         let hash = self.hash;

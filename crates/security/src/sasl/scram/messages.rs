@@ -44,7 +44,7 @@ impl<'m> First<'m> {
             let acts_as = attribute(Some(acts_as), "a=").and_then(unescape);
             if acts_as.ok_or(WRONG)? != user {
                 return Err(Refused::Malformed(
-                    "SCRAM: a user may only act as themselves",
+                    "SCRAM: the authorization ID must match the user name",
                 ));
             }
         }

@@ -56,7 +56,8 @@ impl ServerFinal {
         let last = Final::read(message)?;
         if last.header != self.header || last.nonce != self.nonce {
             return Err(Refused::Malformed(
-                "SCRAM: the final message has the nonce of another login; librdkafka before 2.6.1 sends a wrong one, and has to be upgraded",
+                "SCRAM: the final message has an invalid nonce; librdkafka before 2.6.1 sends an \
+                 invalid nonce and must be upgraded",
             ));
         }
         let exchanged = format!("{},{}", self.exchanged, last.without_proof);
