@@ -44,7 +44,7 @@ pub(crate) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
     match within(CHANGE_WITHIN, "the change", change).await {
         Err(error @ Error::TimedOut { .. }) => {
             let late = ApiError::new(StatusCode::GATEWAY_TIMEOUT, error.to_string());
-            Err(late.hint("it may still take effect: look before you try again"))
+            Err(late.hint("the change may still take effect: check before you retry"))
         }
         result => Ok(result?),
     }
@@ -57,7 +57,7 @@ pub(crate) fn only<T>(
     let first = results.into_iter().next().map(|(_, result)| result);
     first.unwrap_or_else(|| {
         Err(Error::Malformed {
-            what: "the answer to a change".to_owned(),
+            what: "the response to a change".to_owned(),
             reason: "it has no result".to_owned(),
         })
     })

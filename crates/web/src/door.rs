@@ -213,7 +213,7 @@ impl Door {
                 Some("wrong name or password")
             }
             LoginMethod::Token if is_rejected => {
-                Some("the token is rejected; the broker's log says why")
+                Some("the token was rejected; see the broker's log for the reason")
             }
             _ => None,
         };
@@ -222,13 +222,21 @@ impl Door {
                 .lock()
                 .add(peer.address, credentials, app.clock().monotonic());
             // The broker's own line names this node as the host.
-            info!(target: "audit", host = %peer.address, "a login over HTTP has failed");
+            info!(target: "audit", host = %peer.address, "HTTP authentication failed");
             return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
         }
         let client = connected.map_err(|error| match method {
             LoginMethod::Certificate if app.node().readiness() == Readiness::Ready => {
-                let refusal = ApiError::new(StatusCode::SERVICE_UNAVAILABLE, format!("this node cannot act for the certificate's user: {error}"));
-                refusal.hint("the broker has to trust the node's own certificate, and super.users has to name it")
+                let refusal = ApiError::new(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    format!(
+                        "this node cannot act on behalf of the certificate's principal: {error}"
+                    ),
+                );
+                refusal.hint(
+                    "the broker must trust the node's own certificate, and super.users \
+                     must list its principal",
+                )
             }
             _ => app.explain(error),
         })?;

@@ -24,7 +24,7 @@ pub struct ApiError {
     pub detail: ErrorDetail,
 }
 
-/// The body of an answer that is no success.
+/// The body of an error response.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ErrorBody {
     /// What went wrong.
@@ -35,12 +35,12 @@ pub struct ErrorBody {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ErrorDetail {
-    /// For people.
+    /// A human-readable description.
     pub message: String,
-    /// Kafka's name of the error, if a broker returned one.
+    /// The name of the Kafka error code, if a broker returned one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kafka_error: Option<String>,
-    /// What can be done, the most useful first.
+    /// Suggested remedies, the most useful first.
     pub hints: Vec<String>,
 }
 
@@ -84,8 +84,8 @@ impl ApiError {
     /// 503: the node starts or stops.
     pub(crate) fn starting(readiness: Readiness) -> Self {
         let message = match readiness {
-            Readiness::Ready => "this node has only just begun to serve".to_owned(),
-            Readiness::Not { reason, .. } => format!("this node does not serve: {reason}"),
+            Readiness::Ready => "this node is still starting".to_owned(),
+            Readiness::Not { reason, .. } => format!("this node is not ready: {reason}"),
         };
         Self::new(StatusCode::SERVICE_UNAVAILABLE, message)
     }

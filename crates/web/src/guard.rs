@@ -100,8 +100,11 @@ pub(crate) fn check_host(app: &App, headers: &HeaderMap) -> Result<()> {
     if !matches!(app.way(None), Way::LogIn(..))
         && let Some(host) = host.filter(|host| !is_own_name(app.config(), host))
     {
-        let refusal = ApiError::forbidden(format!("this node does not know itself as {host}"));
-        return Err(refusal.hint("use its address, or add the name to http.allowed.hosts"));
+        let refusal =
+            ApiError::forbidden(format!("{host} is not an allowed host name for this node"));
+        return Err(
+            refusal.hint("use the node's IP address, or add the name to http.allowed.hosts")
+        );
     }
     Ok(())
 }
@@ -130,12 +133,12 @@ fn fetch_metadata<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
 }
 
 fn cross_site() -> ApiError {
-    ApiError::forbidden("requests from pages of other sites are not allowed")
+    ApiError::forbidden("cross-site requests are not allowed")
 }
 
 pub(crate) fn not_json() -> ApiError {
     let status = StatusCode::UNSUPPORTED_MEDIA_TYPE;
-    ApiError::new(status, "the body has to be JSON").hint("send Content-Type: application/json")
+    ApiError::new(status, "the body must be JSON").hint("send Content-Type: application/json")
 }
 
 fn check(app: &App, request: &Request) -> Result<()> {
@@ -147,8 +150,8 @@ fn check(app: &App, request: &Request) -> Result<()> {
     }
     let is_change = !method.is_safe() && request.uri().path() != "/api/v1/session";
     if is_change && app.config().http.is_read_only {
-        let refusal = ApiError::forbidden("this node takes no changes over HTTP");
-        return Err(refusal.hint("use kcli, or take http.read.only out"));
+        let refusal = ApiError::forbidden("the HTTP API of this node is read-only");
+        return Err(refusal.hint("use kcli, or remove http.read.only"));
     }
     Ok(())
 }
@@ -191,7 +194,7 @@ fn is_own_name(config: &ServerConfig, host: &str) -> bool {
 /// Waits for an answer. axum refuses paths, queries and bodies in plain text, and programs get all errors in one form.
 pub(crate) async fn in_time(answering: impl Future<Output = Response>) -> Result<Response> {
     let Ok(response) = timeout(ANSWER_MAX, answering).await else {
-        let message = format!("no answer within {} s", ANSWER_MAX.as_secs());
+        let message = format!("the request timed out after {} s", ANSWER_MAX.as_secs());
         return Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message));
     };
     let status = response.status();

@@ -57,7 +57,7 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for ListVisitor<T,
     type Value = Vec<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a list of {MAX} at most")
+        write!(f, "a list of at most {MAX} items")
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Vec<T>, A::Error> {
@@ -92,7 +92,7 @@ impl<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>, const MAX: usize> Visi
     type Value = BTreeMap<K, V>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "an object with {MAX} entries at most")
+        write!(f, "an object with at most {MAX} entries")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
@@ -118,7 +118,7 @@ mod tests {
         assert!(error.to_string().contains("2 at most"), "{error}");
         let mut object = serde_json::Deserializer::from_str(r#"{"a":1,"b":2,"#);
         let error = entries_at_most::<_, String, u8, 1>(&mut object).expect_err("two entries");
-        assert!(error.to_string().contains("1 entries at most"), "{error}");
+        assert!(error.to_string().contains("at most 1 entries"), "{error}");
     }
 
     #[test]

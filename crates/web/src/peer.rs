@@ -33,8 +33,12 @@ impl<S: Sync> FromRequestParts<S> for Peer {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self> {
-        let unknown =
-            || ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "the request has no peer");
+        let unknown = || {
+            ApiError::new(
+                StatusCode::INTERNAL_SERVER_ERROR,
+                "the request has no peer address",
+            )
+        };
         parts.extensions.get().cloned().ok_or_else(unknown)
     }
 }

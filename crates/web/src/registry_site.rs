@@ -47,7 +47,7 @@ async fn call(
     Query(query): Query<Vec<(String, String)>>,
     request: Request,
 ) -> Result<Response> {
-    let no_text = |_other| Refusal::new(400, "The path and the body have to be UTF-8");
+    let no_text = |_other| Refusal::new(400, "The path and the body must be UTF-8");
     let parts = request.uri().path().split('/').filter(|it| !it.is_empty());
     let path = parts.map(|it| percent_decode_str(it).decode_utf8().map(Into::into));
     let path = path.collect::<Result<_, _>>().map_err(no_text)?;

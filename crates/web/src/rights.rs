@@ -77,8 +77,9 @@ impl Rights {
         {
             return Ok(());
         }
-        let refusal =
-            ApiError::forbidden(format!("{subject} for users who may describe the cluster"));
+        let refusal = ApiError::forbidden(format!(
+            "{subject} only available with the Describe permission on the cluster"
+        ));
         Err(refusal.hint(format!(
             "kcli acl create {} describe cluster",
             self.principal.name()
@@ -97,10 +98,11 @@ impl Rights {
             principal, host, ..
         } = self;
         let message = format!(
-            "rules give {principal} more rights from other hosts than from {host}, and brokers would see the console's \
-             address"
+            "ACLs give {principal} more permissions from other hosts than from {host}, and \
+             brokers would see the console's address"
         );
-        Err(ApiError::forbidden(message).hint("use kcli, or a user whose rules name no hosts"))
+        Err(ApiError::forbidden(message)
+            .hint("use kcli, or a user whose ACLs do not depend on the host"))
     }
 
     fn caller(&self) -> Option<Caller<'_>> {

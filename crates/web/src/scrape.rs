@@ -24,7 +24,8 @@ use crate::{App, Result};
 const TEXT_FORMAT: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// How long other brokers may take to tell what this one lacks, such as the ends of partitions.
 const PREPARE_MAX: Duration = Duration::from_secs(2);
-const PUBLIC_HINT: &str = "or set http.metrics.public=true, and /metrics needs no login";
+const PUBLIC_HINT: &str =
+    "or set http.metrics.public=true to serve /metrics without authentication";
 
 /// Pages in memory at once: with 10,000 partitions each has some megabytes.
 static PAGES: Semaphore = Semaphore::const_new(4);

@@ -128,7 +128,7 @@ impl Server {
                 runtime.block_on(serving);
                 runtime.shutdown_background();
             }
-            Err(error) => warn!(%error, "HTTP is not answered"),
+            Err(error) => warn!(%error, "cannot start the HTTP server"),
         };
         thread::Builder::new()
             .name("raudal-http".to_owned())
@@ -140,13 +140,13 @@ impl Server {
 async fn accept(listener: Listener, shared: Arc<Shared>) {
     let socket = match TcpListener::from_std(listener.socket) {
         Ok(socket) => socket,
-        Err(error) => return warn!(%error, "HTTP is not answered"),
+        Err(error) => return warn!(%error, "cannot start the HTTP server"),
     };
     while let Ok(place) = Arc::clone(&shared.places).acquire_owned().await {
         let (socket, from) = match socket.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
-                warn!(%error, "cannot accept a connection for HTTP");
+                warn!(%error, "cannot accept an HTTP connection");
                 sleep(ACCEPT_PAUSE).await;
                 continue;
             }
@@ -164,7 +164,7 @@ async fn accept(listener: Listener, shared: Arc<Shared>) {
         // It ends with the runtime at the latest.
         tokio::spawn(async move {
             if let Err(error) = connection(socket, tls, peer, router).await {
-                debug!(%from, %error, "a connection for HTTP has ended");
+                debug!(%from, %error, "an HTTP connection was closed");
             }
             drop((place, count));
         });

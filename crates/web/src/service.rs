@@ -125,7 +125,7 @@ pub(crate) async fn admit(
     {
         return Err(Refusal::new(
             415,
-            "The body has to be JSON: send Content-Type: application/json",
+            "The body must be JSON: send Content-Type: application/json",
         ));
     }
     wait_for_start(&app).await;

@@ -29,13 +29,14 @@ pub(crate) enum Way {
 
 const ONLY_CERTIFICATES: &str = "this cluster authenticates clients by their certificates: present yours over HTTPS. The \
                                  HTTPS listener needs ssl.client.auth, and the truststore and mapping rules of the SSL listener";
-const ONLY_TOKENS: &str = "this cluster accepts only tokens of an identity provider: send Authorization: Bearer, or log in \
-                           as oauthbearer with the token as the password";
-const NO_BROKER: &str = "this node is only a controller, and has no users: ask a broker";
-const NOT_ENCRYPTED: &str = "this cluster protects its connections, and this one is not encrypted: use HTTPS \
-                             (http.listeners), or a tunnel to this machine";
+const ONLY_TOKENS: &str = "this cluster accepts only OAuth tokens: send Authorization: Bearer, or \
+     log in as oauthbearer with the token as the password";
+const NO_BROKER: &str =
+    "this node is only a controller and cannot authenticate users: connect to a broker";
+const NOT_ENCRYPTED: &str = "this cluster is secured, and this connection is not encrypted: use \
+     HTTPS (http.listeners), or a tunnel to this machine";
 const ONLY_LOOPBACK: &str =
-    "this broker takes clients only from its own machine, and so does its console";
+    "this broker accepts clients only from its own machine, and so does its console";
 
 /// A page that waits longer looks broken.
 const ANSWER_MAX: Duration = Duration::from_secs(15);
@@ -112,7 +113,11 @@ impl Way {
     /// Rejects a login with credentials that this way has no mechanism for.
     pub(crate) fn check_accepts(&self, method: Option<LoginMethod>) -> crate::Result<()> {
         let accepted = match self {
-            Self::Open(_) => return Err(ApiError::bad_input("this cluster has no logins")),
+            Self::Open(_) => {
+                return Err(ApiError::bad_input(
+                    "this cluster does not use authentication",
+                ));
+            }
             Self::Closed(reason) => return Err(ApiError::forbidden(*reason)),
             Self::LogIn(_, mechanisms) => match mechanisms.first() {
                 Some(Mechanism::OAuthBearer) => LoginMethod::Token,

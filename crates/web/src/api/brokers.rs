@@ -23,27 +23,27 @@ pub(super) struct Broker {
     id: i32,
     host: String,
     port: u16,
-    /// The controllers have taken it out of service.
+    /// Whether the controller has fenced the broker.
     is_fenced: bool,
-    /// It hands its leaderships to others. Null if it does not tell.
+    /// Whether the broker is moving its partition leaderships to other brokers. Null if unknown.
     #[schema(required)]
     is_draining: Option<bool>,
-    /// It does not answer, and is not fenced.
+    /// Whether the broker is unresponsive but not yet fenced.
     is_silent: bool,
-    /// Partitions that it leads.
+    /// The number of partitions that the broker leads.
     leads: usize,
     replicas: usize,
     #[schema(required)]
     rack: Option<String>,
     #[schema(required)]
     version: Option<String>,
-    /// Its own console, if other machines can reach that as they reach the broker.
+    /// The URL of the broker's console, if it is reachable from other machines at the broker's host.
     #[schema(required)]
     console_url: Option<String>,
     log_dirs: Vec<LogDir>,
 }
 
-/// A folder of a broker, one for each disk.
+/// A log directory of a broker, usually one for each disk.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct LogDir {
@@ -55,7 +55,7 @@ struct LogDir {
     disk_free_bytes: Option<i64>,
     #[schema(required)]
     disk_size_bytes: Option<i64>,
-    /// Why it is offline.
+    /// Why the log directory is offline.
     #[schema(required)]
     error: Option<String>,
 }
@@ -72,7 +72,7 @@ pub(super) struct Brokers {
 pub(super) struct BrokerDetail {
     #[serde(flatten)]
     broker: Broker,
-    /// Empty if it does not answer, or the user may not describe them.
+    /// Empty if the broker does not respond, or the user is not authorized to describe its configs.
     configs: Vec<Config>,
     unreachable: Vec<Unreached>,
 }

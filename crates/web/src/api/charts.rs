@@ -27,15 +27,15 @@ const EVERY_MS: i64 = 5000;
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Span {
-    /// From this time on. Brokers keep an hour.
+    /// The earliest timestamp to return. Brokers retain one hour.
     since: Option<i64>,
 }
 
-/// The figures of all brokers that answer.
+/// Time series of the metrics of all brokers that respond.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Charts {
-    /// Between two points. Their times are multiples of it.
+    /// The interval between two points. Their timestamps are multiples of it.
     every_ms: i64,
     series: Vec<Series>,
     #[serde(default)]
@@ -43,7 +43,7 @@ pub(super) struct Charts {
     unreachable: Vec<Unreached>,
 }
 
-/// One figure of one broker.
+/// The time series of one metric of one broker.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 struct Series {
     name: String,
@@ -51,19 +51,19 @@ struct Series {
     #[serde(default)]
     #[schema(required)]
     node: i32,
-    /// Times with their values, oldest first. Null where there is none.
+    /// Timestamps with their values, oldest first. A missing value is null.
     points: Vec<(i64, Option<f64>)>,
 }
 
-/// The lag of a group in all its partitions.
+/// The history of a group's lag across all its partitions.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct LagHistory {
-    /// About so long between two points.
+    /// The approximate interval between two points.
     every_ms: i64,
     /// Oldest first.
     points: Vec<LagPoint>,
-    /// Leaders of the group's partitions, or brokers of which one may be its coordinator.
+    /// Brokers that did not respond, and that lead the group's partitions or may be its coordinator.
     #[serde(default)]
     #[schema(required)]
     unreachable: Vec<Unreached>,
@@ -74,10 +74,10 @@ pub(super) struct LagHistory {
 #[serde(rename_all = "camelCase")]
 struct LagPoint {
     at: i64,
-    /// In records. Null where nothing was measured.
+    /// The lag in records. Null if it was not measured.
     #[schema(required)]
     lag: Option<i64>,
-    /// The age of the oldest record that waits for the group.
+    /// The age of the oldest record that the group has not consumed.
     #[schema(required)]
     lag_seconds: Option<f64>,
 }
@@ -91,7 +91,7 @@ struct ToldLag {
     silent_leaders: Vec<i32>,
 }
 
-/// Tells the brokers' figures over time.
+/// Returns time series of the brokers' metrics.
 #[utoipa::path(get, path = "/charts", params(Span), responses((status = OK, body = Charts)))]
 pub(super) async fn charts(viewer: Viewer, Query(span): Query<Span>) -> Result<Json<Charts>> {
     let question = json!({ "since": span.since.unwrap_or(0) });
@@ -118,7 +118,7 @@ pub(super) async fn charts(viewer: Viewer, Query(span): Query<Span>) -> Result<J
     Ok(Json(all))
 }
 
-/// Tells a group's lag over time.
+/// Returns the history of a group's lag.
 #[utoipa::path(get, path = "/groups/{group}/lag", params(("group" = String, Path), GroupNameParams, Span), responses((status = OK, body = LagHistory)))]
 pub(super) async fn group_lag(
     viewer: Viewer,
@@ -139,7 +139,7 @@ pub(super) async fn group_lag(
                     silent_leaders,
                 }),
             )) => {
-                let why = || "it did not tell where its partitions end".to_owned();
+                let why = || "it did not report the end offsets of its partitions".to_owned();
                 let silent = silent_leaders.into_iter();
                 history.unreachable = silent.map(|node| Unreached { node, why: why() }).collect();
                 return Ok(Json(history));

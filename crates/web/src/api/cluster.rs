@@ -12,27 +12,27 @@ use super::unreached::Unreached;
 use crate::visit::Age;
 use crate::{App, Result, Viewer};
 
-/// The cluster at a glance. Topics that the user may not describe are not counted.
+/// A summary of the cluster. Topics that the user is not authorized to describe are not counted.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Cluster {
     cluster_id: String,
-    /// The active controller; -1 if there is none, or it is not told.
+    /// The ID of the active controller; -1 if there is none, or it is unknown.
     controller: i32,
     brokers: Vec<Broker>,
-    /// Without the internal ones.
+    /// The number of topics, excluding internal topics.
     topics: usize,
     internal_topics: usize,
     partitions: usize,
     leaderless_partitions: usize,
     under_replicated_partitions: usize,
-    /// Of the node that answers.
+    /// The version of the node that responds.
     version: &'static str,
     health: Health,
     unreachable: Vec<Unreached>,
 }
 
-/// The cluster at a glance.
+/// Returns a summary of the cluster.
 #[utoipa::path(get, path = "/cluster", responses((status = OK, body = Cluster)))]
 pub(super) async fn cluster(State(app): State<App>, viewer: Viewer) -> Result<Json<Cluster>> {
     let look = viewer.look(Age::Recent).await?;
@@ -53,9 +53,9 @@ pub(super) async fn cluster(State(app): State<App>, viewer: Viewer) -> Result<Js
     }))
 }
 
-/// What `kcli cluster health -o json` prints.
+/// Returns the cluster's health, as `kcli cluster health -o json` prints it.
 ///
-/// `/healthz/cluster` answers the same, with the status 503 if the cluster is unhealthy.
+/// `/healthz/cluster` returns the same body, with status 503 if the cluster is unhealthy.
 #[utoipa::path(get, path = "/cluster/health", responses((status = OK, body = Health)))]
 pub(super) async fn health(State(app): State<App>, viewer: Viewer) -> Result<Json<Health>> {
     let look = viewer.look(Age::New).await?;

@@ -4,24 +4,24 @@ use client::admin::{ConfigEntry, ConfigSource};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// One config with its value and origin.
+/// A config with its value and source.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Config {
-    /// Its key.
+    /// The name of the config.
     pub name: String,
-    /// Null if it is not set, or secret.
+    /// Null if the config is not set or is sensitive.
     #[schema(required)]
     pub value: Option<String>,
-    /// Where the value comes from, by Kafka's name, as in `DEFAULT_CONFIG`.
+    /// Kafka's name for the source of the value, such as `DEFAULT_CONFIG`.
     pub source: &'static str,
-    /// Whether it is set nowhere.
+    /// Whether the config has its default value because it is not set at any level.
     pub is_default: bool,
-    /// Whether it cannot be changed while the cluster runs.
+    /// Whether the config cannot be changed dynamically.
     pub is_read_only: bool,
-    /// Whether its value is kept secret.
+    /// Whether the value is sensitive and therefore hidden.
     pub is_sensitive: bool,
-    /// What it does.
+    /// The description of the config.
     #[schema(required)]
     pub documentation: Option<String>,
 }

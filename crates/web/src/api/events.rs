@@ -26,9 +26,9 @@ static STREAMS: Semaphore = Semaphore::const_new(64);
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Selection {
-    /// Only those about this, as in `topic/cities`, which includes its partitions; or about any of a kind, as in `broker`.
+    /// Filters by subject, such as `topic/cities`, which includes its partitions, or by kind, such as `broker`.
     about: Option<String>,
-    /// Only those with these codes, with commas between them.
+    /// Filters by a comma-separated list of event codes.
     kind: Option<String>,
 }
 
@@ -36,11 +36,11 @@ pub(super) struct Selection {
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Span {
-    /// Exclusive; by default 15 minutes before `until`.
+    /// The start time, exclusive. The default is 15 minutes before `until`.
     since: Option<i64>,
-    /// Inclusive; by default there is no end.
+    /// The end time, inclusive. By default there is no end.
     until: Option<i64>,
-    /// Only so many, the newest: 500 by default, 10,000 at most.
+    /// The maximum number of events, of which the newest are returned: 500 by default, at most 10,000.
     limit: Option<usize>,
 }
 
@@ -49,13 +49,13 @@ pub(super) struct Span {
 pub(super) struct Events {
     /// Oldest first.
     events: Vec<Event>,
-    /// Whether older ones were left out.
+    /// Whether older events were omitted.
     more: bool,
     /// Brokers whose local events are missing.
     unreachable: Vec<Unreached>,
 }
 
-/// What has happened, and who changed what, as far as the user may describe it.
+/// Lists the cluster events that the user is authorized to see, including who changed what.
 #[utoipa::path(get, path = "/events", params(Span, Selection), responses((status = OK, body = Events)))]
 pub(super) async fn events(
     viewer: Viewer,
@@ -78,8 +78,8 @@ pub(super) async fn events(
     }))
 }
 
-/// Events as they happen: server-sent events named `event`, and `unreachable` whenever that list changes. With
-/// `Last-Event-ID` the stream goes on five seconds before that moment, so some events come twice.
+/// Streams cluster events as server-sent events named `event`, and `unreachable` whenever that list changes. With
+/// `Last-Event-ID` the stream resumes five seconds before that event, so some events are repeated.
 #[utoipa::path(
     get,
     path = "/events/live",
@@ -95,7 +95,7 @@ pub(super) async fn live_events(
     let permit = STREAMS.try_acquire().map_err(|_none_left| {
         ApiError::new(
             StatusCode::TOO_MANY_REQUESTS,
-            "too many pages follow events on this node",
+            "too many event streams are open on this node",
         )
     })?;
     let last = headers

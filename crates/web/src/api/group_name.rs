@@ -18,7 +18,7 @@ pub(crate) struct GroupName(pub String);
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct GroupNameParams {
-    /// The group's id, if it cannot stand in a path, as `..`. The path has `-` then.
+    /// The group ID, if it cannot be used in a path, such as `..`. Use `-` in the path in that case.
     name: Option<String>,
 }
 

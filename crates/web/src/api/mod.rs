@@ -37,9 +37,10 @@ pub use unreached::Unreached;
     info(
         title = "Raudal's HTTP API",
         version = "1",
-        description = "What the console asks. Any broker answers for the whole cluster, as the user who asks. Where the \
-                       cluster has logins, programs send `Authorization: Basic`. Bodies are JSON, times are milliseconds \
-                       since 1970, and every refusal is an `ErrorBody`."
+        description = "The API that the console uses. Any broker responds for the whole cluster, \
+             with the permissions of the authenticated user. If the cluster requires \
+             authentication, send `Authorization: Basic`. Bodies are JSON, timestamps are \
+             milliseconds since the Unix epoch, and every error response is an `ErrorBody`."
     ),
     servers((url = "/api/v1")),
     components(schemas(ErrorBody))

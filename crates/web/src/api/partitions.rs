@@ -17,32 +17,32 @@ const LIMIT_MAX: usize = 10_000;
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wanted {
-    /// Only of these topics, with commas between them.
+    /// Filters by a comma-separated list of topics.
     topic: Option<String>,
-    /// Also of internal topics.
+    /// Includes the partitions of internal topics.
     internal: Option<bool>,
-    /// Only those that lack a leader or a replica.
+    /// Returns only offline and under-replicated partitions.
     trouble: Option<bool>,
-    /// At most so many: 200, unless it is given, and never more than 10,000.
+    /// The maximum number of partitions: 200 by default, at most 10,000.
     limit: Option<usize>,
 }
 
-/// Partitions in the order of their topics' names.
+/// Partitions, sorted by topic name.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct PartitionList {
     partitions: Vec<PartitionOfTopic>,
-    /// How many there are, with those that are not in the list.
+    /// The total number of partitions, including those omitted from the list.
     total: usize,
     unreachable: Vec<Unreached>,
 }
 
-/// Where a partition is.
+/// A partition with its leader and replicas.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct PartitionOfTopic {
     topic: String,
     partition: i32,
-    /// -1 if it has none.
+    /// The ID of the leader; -1 if there is none.
     leader: i32,
     leader_epoch: i32,
     replicas: Vec<i32>,

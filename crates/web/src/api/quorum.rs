@@ -13,38 +13,38 @@ use super::unreached::Unreached;
 use crate::visit::Age;
 use crate::{ApiError, App, Result, Viewer};
 
-/// The quorum of the controllers.
+/// The KRaft controller quorum.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Quorum {
-    /// -1 if there is none.
+    /// The ID of the quorum leader; -1 if there is none.
     leader: i32,
     leader_epoch: i32,
     high_watermark: i64,
-    /// Records that the slowest replica lacks.
+    /// The lag of the slowest replica, in records.
     max_follower_lag: i64,
     max_follower_lag_ms: i64,
     voters: Vec<i32>,
     observers: Vec<i32>,
-    /// How many more voters may fail before there is no majority.
+    /// How many more voters can fail without the quorum losing its majority.
     may_fail: usize,
     replicas: Vec<QuorumReplica>,
     unreachable: Vec<Unreached>,
 }
 
-/// A node that has a copy of the metadata.
+/// A replica of the metadata log.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct QuorumReplica {
     node: i32,
     role: QuorumRole,
     log_end: i64,
-    /// Records that it lacks.
+    /// The replica's lag, in records.
     lag: i64,
-    /// When the leader last heard of it.
+    /// When the leader last heard from the replica.
     #[schema(required)]
     last_fetch_ms: Option<i64>,
-    /// When it last had everything.
+    /// When the replica was last caught up with the leader.
     #[schema(required)]
     last_caught_up_ms: Option<i64>,
 }
@@ -65,7 +65,7 @@ pub(super) async fn quorum(State(app): State<App>, viewer: Viewer) -> Result<Jso
         Some(Ok(quorum)) => quorum,
         Some(Err(untold)) if !untold.is_silent => return Err(ApiError::forbidden(&untold.why)),
         _ => {
-            let message = format!("the controllers do not answer, and while they do not, {LOSS}");
+            let message = format!("the controllers are not responding; until they do, {LOSS}");
             return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).hint(REMEDY));
         }
     };

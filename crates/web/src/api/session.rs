@@ -18,24 +18,24 @@ use crate::{ApiError, App, Result};
 /// A name with a password or a bearer token. Everyone may send them.
 const LOGIN_BYTES_MAX: usize = 16384;
 
-/// Who asks, and what this node is.
+/// The current user and the node that responds.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Session {
-    /// Who has logged in.
+    /// The authenticated user.
     #[schema(required)]
     user: Option<String>,
-    /// Whether a name and a password are taken here.
+    /// Whether this node accepts a login with a user name and a password.
     can_log_in: bool,
-    /// Whether nothing is shown without a login.
+    /// Whether authentication is required.
     must_log_in: bool,
-    /// Whether changes are taken from this user. The cluster's rules decide about each.
+    /// Whether this user can request changes. The cluster's ACLs apply to each change.
     may_write: bool,
     /// The version of this node.
     version: &'static str,
     /// `node.id` of this node.
     node_id: i32,
-    /// Why no user can log in here, as where listeners take only certificates.
+    /// Why no user can log in on this node, for example because its listeners accept only certificates.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'static str>,
 }
@@ -58,7 +58,7 @@ impl Session {
     }
 }
 
-/// Who asks, and whether a login is needed.
+/// Returns the current user, and whether authentication is required.
 #[utoipa::path(get, path = "/session", responses((status = OK, body = Session)))]
 pub(super) async fn session(
     State(app): State<App>,
@@ -77,7 +77,7 @@ pub(super) async fn session(
     ))
 }
 
-/// Logs a browser in, and gives it a cookie.
+/// Authenticates a user and sets a session cookie.
 #[utoipa::path(post, path = "/session", request_body = Login, responses((status = OK, body = Session)))]
 pub(super) async fn log_in(
     State(app): State<App>,
@@ -90,7 +90,7 @@ pub(super) async fn log_in(
     // The parser's own words might quote the password.
     let login: Login = serde_json::from_slice(&bytes).map_err(|_quoting| {
         ApiError::bad_input(format!(
-            "a login has a user and a password, in at most {LOGIN_BYTES_MAX} bytes"
+            "a login requires a user and a password, in at most {LOGIN_BYTES_MAX} bytes"
         ))
     })?;
     let credentials = Credentials::of_password(&login.user, &login.password);

@@ -12,7 +12,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::{ApiError, Result, Viewer};
 
-/// The subjects that the user may read.
+/// The subjects that the user is authorized to read.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Subjects {
@@ -21,7 +21,7 @@ pub(super) struct Subjects {
     subjects: Vec<SubjectSummary>,
 }
 
-/// A subject by its latest version.
+/// A subject with its latest version.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct SubjectSummary {
@@ -40,7 +40,7 @@ pub(super) struct SubjectDetail {
     id: i64,
     schema_type: String,
     compatibility: String,
-    /// All that are not deleted.
+    /// All versions that are not deleted.
     versions: Vec<i32>,
     /// The version that `lines` compare this one with.
     #[schema(required)]
@@ -53,9 +53,9 @@ pub(super) struct SubjectDetail {
 pub(super) struct Wanted {
     /// The subject.
     name: String,
-    /// The latest, unless it is given.
+    /// The version. The default is the latest.
     version: Option<i32>,
-    /// Another version, to see the differences. The one before, unless it is given.
+    /// The version to compare with. The default is the previous version.
     against: Option<i32>,
 }
 
@@ -105,8 +105,10 @@ pub(super) async fn subject(
 
 async fn ask<T: DeserializeOwned>(viewer: &Viewer, call: Call) -> Result<T> {
     if !viewer.has_registry() {
-        return Err(ApiError::not_found("this broker has no schema registry")
-            .hint("set schema.registry.listeners"));
+        return Err(
+            ApiError::not_found("the schema registry is not enabled on this broker")
+                .hint("set schema.registry.listeners"),
+        );
     }
     let reply = viewer.ask_registry(call).await?;
     let status = match reply.status {

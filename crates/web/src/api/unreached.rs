@@ -4,12 +4,12 @@ use inspect::Look;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A broker that could not be asked, so that something is missing from the answer.
+/// A broker that could not be queried, so the response is incomplete.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 pub struct Unreached {
-    /// Its id.
+    /// The broker ID.
     pub node: i32,
-    /// What came of asking it.
+    /// Why the broker could not be queried.
     pub why: String,
 }
 

@@ -16,22 +16,23 @@ const SCHEMA_ID_END: u32 = 1 << 24;
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RecordField {
     pub kind: FieldKind,
-    /// The bytes as `kind` says.
+    /// The bytes, in the encoding that `kind` specifies.
     pub text: String,
     /// The size in the log, before compression.
     pub size_bytes: usize,
-    /// Whether `text` is only the beginning.
+    /// Whether `text` is truncated.
     pub is_cut: bool,
-    /// The id after a zero byte, as serializers of a schema registry write it. `text` is what follows the id.
+    /// The schema ID that schema registry serializers write after the magic byte 0. `text` contains the bytes after the
+    /// ID.
     #[schema(required)]
     pub schema_id: Option<u32>,
-    /// What was decoded, as `OffsetCommit` or `int64`.
+    /// The type that was decoded, such as `OffsetCommit` or `int64`.
     #[serde(rename = "as")]
     #[schema(required)]
     pub decoded_as: Option<String>,
 }
 
-/// How `text` is to be read: UTF-8, JSON as it was written, hexadecimal digits, a big-endian number, or JSON that
+/// The encoding of `text`: UTF-8, JSON as it was produced, hexadecimal digits, a big-endian number, or JSON that
 /// describes a record of an internal topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]

@@ -33,7 +33,7 @@ impl Filter {
         until: Option<TimestampMs>,
     ) -> Result<Self> {
         if headers.len() > HEADER_COUNT_MAX {
-            let message = format!("a search takes {HEADER_COUNT_MAX} headers at most");
+            let message = format!("a search can have at most {HEADER_COUNT_MAX} header filters");
             return Err(ApiError::bad_input(message));
         }
         let headers = headers.iter().map(|header| {
@@ -94,7 +94,7 @@ struct SearchTerm {
 impl SearchTerm {
     fn new(text: &str) -> Result<Option<Self>> {
         if text.len() > TERM_BYTES_MAX {
-            let message = format!("a text to find has {TERM_BYTES_MAX} bytes at most");
+            let message = format!("a search term can have at most {TERM_BYTES_MAX} bytes");
             return Err(ApiError::bad_input(message));
         }
         let folded = fold_case(text);

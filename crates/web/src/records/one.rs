@@ -45,7 +45,7 @@ pub(crate) async fn read_one(
         }
         Some((_, slice)) => slice?,
         None => {
-            let message = "the quota for reading is used up";
+            let message = "the fetch quota is exceeded";
             return Err(ApiError::new(
                 axum::http::StatusCode::TOO_MANY_REQUESTS,
                 message,

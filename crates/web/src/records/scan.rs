@@ -359,7 +359,7 @@ impl Scan {
         sleep(RETRY_AFTER).await;
         let topic = self.survey.renew(&self.topic.name).await?;
         if topic.id != self.topic.id {
-            let message = format!("topic {} was deleted and created again", topic.name);
+            let message = format!("topic {} was deleted and recreated", topic.name);
             return Err(ApiError::conflict(message));
         }
         self.topic = topic;

@@ -15,20 +15,20 @@ use super::field::{RecordField, beginning};
 pub(crate) struct ShownRecord {
     pub partition: i32,
     pub offset: i64,
-    /// Milliseconds since 1970; -1 if there is none.
+    /// Milliseconds since the Unix epoch; -1 if the record has no timestamp.
     pub timestamp: i64,
     pub timestamp_type: TimestampType,
     #[schema(required)]
     pub key: Option<RecordField>,
-    /// Null is not the same as empty: it deletes its key in a compacted topic.
+    /// Null for a tombstone, which deletes its key in a compacted topic. An empty value is not null.
     #[schema(required)]
     pub value: Option<RecordField>,
     pub headers: Vec<ShownHeader>,
-    /// More than there are in `headers` if that list is cut.
+    /// The number of headers in the record. It exceeds the length of `headers` if that list is truncated.
     pub header_count: usize,
 }
 
-/// Who has set the timestamp: the producer (`create`), or the broker (`append`).
+/// Whether the producer (`create`) or the broker (`append`) set the timestamp.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum TimestampType {

@@ -45,8 +45,8 @@ impl Start {
         isolation_level: IsolationLevel,
     ) -> Result<(Vec<Lane>, Vec<PartitionIndex>)> {
         if matches!(self, Self::Token(token) if !token.is_for(topic.id)) {
-            let message = "this page belongs to another topic, or to one that was deleted";
-            return Err(ApiError::bad_input(message).hint("begin with the first page"));
+            let message = "the page token belongs to another topic, or to a deleted one";
+            return Err(ApiError::bad_input(message).hint("start again from the first page"));
         }
         let keys = keys(topic, partitions);
         let starts = offsets(survey, &keys, OffsetSpec::Earliest, isolation_level).await?;

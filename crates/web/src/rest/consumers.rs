@@ -48,7 +48,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Named {
             <(Extension<Viewer>, Extension<Instances>, Path<At>)>::from_request_parts(parts, state)
                 .await;
         let (viewer, instances, Path(at)) =
-            all.map_err(|_malformed| Refusal::new(400, "The path has to be UTF-8"))?;
+            all.map_err(|_malformed| Refusal::new(400, "The path must be UTF-8"))?;
         instances.0.named(&viewer, at.group, at.instance).existing()
     }
 }
@@ -57,11 +57,11 @@ impl<S: Send + Sync> FromRequestParts<S> for Named {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(default)]
 pub(super) struct NewConsumer {
-    /// A random one, unless it is given.
+    /// The name of the instance. The default is a random name.
     name: Option<String>,
-    /// The former name of `name`. It takes precedence, as in Confluent's proxy.
+    /// The deprecated alias of `name`. It takes precedence, as in Confluent's proxy.
     id: Option<String>,
-    /// `binary` unless it is given.
+    /// The format of keys and values. The default is `binary`.
     format: Option<String>,
     /// `earliest`, `latest` (default) or `none`.
     #[serde(rename = "auto.offset.reset")]
@@ -78,14 +78,14 @@ pub(super) struct NewConsumer {
     isolation_level: Option<String>,
 }
 
-/// Where to send the requests of an instance.
+/// The base URI for the requests of a consumer instance.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct CreatedConsumer {
     instance_id: String,
     base_uri: String,
 }
 
-/// Topics by their names, or by a pattern.
+/// A subscription to a list of topics or to a topic pattern.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub(super) struct Subscription {
     topics: Option<Vec<String>>,
@@ -93,7 +93,7 @@ pub(super) struct Subscription {
     topic_pattern: Option<String>,
 }
 
-/// Some partitions.
+/// A list of partitions.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub(super) struct Partitions {
     partitions: Vec<OnePartition>,
@@ -106,21 +106,21 @@ struct OnePartition {
     partition: i32,
 }
 
-/// Where to read from, by offset or by time.
+/// The positions to seek to, by offset or by timestamp.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(super) struct SeekRequest {
-    /// Redpanda's clients call them `partitions`.
+    /// The alias `partitions` is accepted for Redpanda's clients.
     #[serde(alias = "partitions")]
     offsets: Option<Vec<OneOffset>>,
     timestamps: Option<Vec<PartitionTimestamp>>,
 }
 
-/// A time in a partition.
+/// A timestamp in a partition.
 #[derive(Debug, Deserialize, ToSchema)]
 struct PartitionTimestamp {
     topic: String,
     partition: i32,
-    /// As in `2026-01-31T12:00:00Z`, or seconds since 1970.
+    /// A timestamp such as `2026-01-31T12:00:00Z`, or seconds since the Unix epoch.
     timestamp: String,
     #[expect(
         dead_code,
@@ -132,7 +132,7 @@ struct PartitionTimestamp {
 /// Offsets in partitions.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub(super) struct Offsets {
-    /// Redpanda's clients call them `partitions`.
+    /// The alias `partitions` is accepted for Redpanda's clients.
     #[serde(alias = "partitions")]
     offsets: Option<Vec<OneOffset>>,
 }
@@ -146,12 +146,12 @@ struct OneOffset {
     metadata: Option<String>,
 }
 
-/// How long to wait, and how much to return.
+/// The timeout and the size limit of a fetch.
 #[derive(Debug, Deserialize, IntoParams)]
 pub(super) struct Limits {
-    /// In milliseconds, 30,000 at most.
+    /// The timeout in milliseconds, at most 30,000.
     timeout: Option<i64>,
-    /// One record is returned even if it is larger.
+    /// The size limit in bytes. The first record is returned even if it is larger.
     max_bytes: Option<i64>,
 }
 
@@ -187,13 +187,13 @@ impl NewConsumer {
             None | Some("latest" | "largest") => Some(Reset::Latest),
             Some("earliest" | "smallest") => Some(Reset::Earliest),
             Some("none") => None,
-            Some(_) => return Err("auto.offset.reset is earliest, latest or none".to_owned()),
+            Some(_) => return Err("auto.offset.reset must be earliest, latest or none".to_owned()),
         };
         let isolation_level = match word(&self.isolation_level).as_deref() {
             None | Some("read_uncommitted") => IsolationLevel::ReadUncommitted,
             Some("read_committed") => IsolationLevel::ReadCommitted,
             Some(_) => {
-                return Err("isolation.level is read_uncommitted or read_committed".to_owned());
+                return Err("isolation.level must be read_uncommitted or read_committed".to_owned());
             }
         };
         let fetch_min_bytes =
@@ -233,7 +233,7 @@ fn setting<T: std::str::FromStr>(name: &str, text: Option<&str>) -> Result<Optio
     text.map(parse).transpose()
 }
 
-/// Creates a consumer instance in a group. It lives on this broker, until 5 minutes after its last request.
+/// Creates a consumer instance in a group. It exists only on this broker, and expires 5 minutes after its last request.
 #[utoipa::path(post, path = "/consumers/{group}", params(("group" = String, Path)), request_body = NewConsumer,
     responses((status = OK, body = CreatedConsumer)))]
 pub(super) async fn create_consumer(
@@ -246,7 +246,7 @@ pub(super) async fn create_consumer(
     if !viewer.may_read_group(&group)? {
         return Err(Refusal::new(
             40301,
-            "This needs the permission Read on the group",
+            "This request requires the Read permission on the group",
         ));
     }
     let permit = instances.permit(viewer.user())?;
@@ -264,7 +264,9 @@ pub(super) async fn create_consumer(
         .or_else(|| new.name.clone())
         .unwrap_or_else(|| format!("rest-consumer-{:032x}", rand::random::<u128>()));
     if !(1..=NAME_BYTES_MAX).contains(&name.len()) {
-        return Err(invalid(format!("a name has 1 to {NAME_BYTES_MAX} bytes")));
+        return Err(invalid(format!(
+            "a name must have 1 to {NAME_BYTES_MAX} bytes"
+        )));
     }
     let admin = Admin::new(Box::pin(for_records(viewer.admin().client())).await?);
     let instance = new.instance(&group, admin).map_err(invalid)?;
@@ -282,13 +284,13 @@ pub(super) async fn create_consumer(
     }))
 }
 
-/// Ends an instance, after a commit if commits are automatic.
+/// Closes a consumer instance, after committing its offsets if auto-commit is enabled.
 #[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}", params(At), responses((status = NO_CONTENT)))]
 pub(super) async fn delete_consumer(named: Named) -> Result<StatusCode> {
     named.delete().await.map(|()| DONE)
 }
 
-/// Tells the topics of an instance.
+/// Returns the subscription of a consumer instance.
 #[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
     responses((status = OK, body = Subscription)))]
 pub(super) async fn subscription(named: Named) -> Result<V2<Subscription>> {
@@ -299,7 +301,7 @@ pub(super) async fn subscription(named: Named) -> Result<V2<Subscription>> {
     }))
 }
 
-/// Has an instance join its group for these topics, instead of those before.
+/// Subscribes a consumer instance to topics, replacing its previous subscription.
 #[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
     request_body = Subscription, responses((status = NO_CONTENT)))]
 pub(super) async fn subscribe(
@@ -313,7 +315,7 @@ pub(super) async fn subscribe(
         _ => {
             return Err(Refusal::new(
                 40903,
-                "A subscription has topics or a topic_pattern",
+                "A subscription must have either topics or a topic_pattern",
             ));
         }
     };
@@ -335,14 +337,14 @@ fn select_by_pattern(text: String) -> Result<(Selection, Option<Arc<NamePredicat
     Ok((Selection::Pattern { text, matches }, Some(predicate)))
 }
 
-/// Has an instance give up all its partitions.
+/// Unsubscribes a consumer instance, and releases all its partitions.
 #[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
     responses((status = NO_CONTENT)))]
 pub(super) async fn unsubscribe(named: Named) -> Result<StatusCode> {
     named.with(|it| Box::pin(it.leave())).await.map(|()| DONE)
 }
 
-/// Tells the partitions that an instance reads.
+/// Returns the partitions that are assigned to a consumer instance.
 #[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/assignments", params(At),
     responses((status = OK, body = Partitions)))]
 pub(super) async fn assignment(named: Named) -> Result<V2<Partitions>> {
@@ -353,7 +355,7 @@ pub(super) async fn assignment(named: Named) -> Result<V2<Partitions>> {
     Ok(V2(Partitions { partitions }))
 }
 
-/// Gives an instance these partitions, without joining the group.
+/// Assigns partitions to a consumer instance manually, without joining the group.
 #[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/assignments", params(At),
     request_body = Partitions, responses((status = NO_CONTENT)))]
 pub(super) async fn assign(
@@ -366,7 +368,7 @@ pub(super) async fn assign(
         .map(|()| DONE)
 }
 
-/// Sets the offsets or times from which an instance reads on.
+/// Seeks to offsets or timestamps.
 #[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions", params(At),
     request_body = SeekRequest, responses((status = NO_CONTENT)))]
 pub(super) async fn seek(
@@ -392,7 +394,7 @@ pub(super) async fn seek(
     sought.await.map(|()| DONE)
 }
 
-/// Has an instance read on from the `beginning` or the `end` of partitions.
+/// Seeks to the `beginning` or the `end` of partitions.
 #[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions/{end}", params(At, ("end" = String, Path)),
     request_body = Partitions, responses((status = NO_CONTENT)))]
 pub(super) async fn seek_to_end(
@@ -414,7 +416,7 @@ pub(super) async fn seek_to_end(
     sought.await.map(|()| DONE)
 }
 
-/// Tells what the group has committed: the offsets of the records that it reads next.
+/// Returns the group's committed offsets, which are the offsets of the next records to consume.
 #[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/offsets", params(At),
     request_body = Partitions, responses((status = OK, body = Offsets)))]
 pub(super) async fn committed(
@@ -436,7 +438,7 @@ pub(super) async fn committed(
     }))
 }
 
-/// Commits the records with these offsets, so that the group goes on after them. Without a body: all that were handed out.
+/// Commits offsets, so that the group resumes after these records. Without a body, commits all fetched records.
 #[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/offsets", params(At),
     request_body = Offsets, responses((status = OK)))]
 pub(super) async fn commit(
@@ -460,7 +462,7 @@ pub(super) async fn commit(
         .map(|()| V2([]))
 }
 
-/// Hands out the next records.
+/// Fetches the next records.
 #[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/records", params(At, Limits),
     responses((status = OK, body = Vec<ConsumedRecord>)))]
 pub(super) async fn fetch(
@@ -475,7 +477,7 @@ pub(super) async fn fetch(
             if accepted.is_some_and(|accepted| accepted != it.embedding) {
                 return Err(Refusal::new(
                     40601,
-                    format_args!("This consumer has the format {}", it.embedding.name()),
+                    format_args!("This consumer uses the format {}", it.embedding.name()),
                 ));
             }
             let records = it

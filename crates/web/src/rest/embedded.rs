@@ -66,7 +66,7 @@ impl Embedding {
         let names = || EMBEDDINGS.map(|it| it.1).join(", ");
         found
             .map(|it| it.0)
-            .ok_or_else(|| format!("the format is none of {}", names()))
+            .ok_or_else(|| format!("the format must be one of {}", names()))
     }
 
     /// The one that `Content-Type` or `Accept` names, if any.
@@ -175,7 +175,7 @@ pub(super) struct Schemas {
     recent: Vec<(SchemaId, String, Arc<Schema>)>,
 }
 
-/// A record as consumers get it.
+/// A consumed record.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ConsumedRecord {
     topic: String,
@@ -290,7 +290,7 @@ impl Schemas {
         if !self.viewer.has_registry() {
             return Err(Refusal::new(
                 42206,
-                "Schemas need schema.registry.listeners on this broker",
+                "The schema registry is not enabled on this broker: set schema.registry.listeners",
             ));
         }
         let reply = self.viewer.ask_registry(call).await?;
@@ -444,7 +444,7 @@ impl RecordSide {
                 serde_json::from_slice(bytes).map_err(|error| error.to_string())
             }
             (Embedding::Schema(_), _) if self == Self::Value => {
-                Err("it names no schema".to_owned())
+                Err("it has no schema ID".to_owned())
             }
             // Values with a schema most often have plain keys.
             _ => str::from_utf8(bytes)

@@ -351,6 +351,7 @@ pub(super) fn invalid_pattern(error: patterns::Error) -> Refusal {
 fn exclusive() -> Refusal {
     Refusal::new(
         40903,
-        "A consumer has a subscription or assigned partitions, never both: delete its subscription first",
+        "A consumer cannot have both a subscription and assigned partitions: delete its \
+         subscription first",
     )
 }

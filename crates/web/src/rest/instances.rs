@@ -71,13 +71,14 @@ impl Instances {
         let (user, mut counts) = (user.map(str::to_owned), self.counts.lock());
         if counts.values().sum::<usize>() >= COUNT_MAX {
             let message = format_args!(
-                "This node has {COUNT_MAX} consumers already: delete some, or use another broker"
+                "This node already has the maximum of {COUNT_MAX} consumers: delete some, or use \
+                 another broker"
             );
             return Err(Refusal::new(429, message));
         }
         let count = counts.entry(user.clone()).or_default();
         if user.is_some() && *count >= OF_USER_MAX {
-            let message = format_args!("A user has {OF_USER_MAX} consumers on a node at most");
+            let message = format_args!("A user can have at most {OF_USER_MAX} consumers on a node");
             return Err(Refusal::new(429, message));
         }
         *count += 1;
@@ -103,7 +104,7 @@ impl Named {
             Entry::Occupied(_) => {
                 return Err(Refusal::new(
                     40902,
-                    "The group has a consumer of this name already",
+                    "The group already has a consumer with this name",
                 ));
             }
         }
@@ -115,7 +116,7 @@ impl Named {
             self.instances.mailboxes.lock().remove(&self.key);
             drop(orders);
             if let Err(refusal) = instance.leave().await {
-                debug!(group = ?self.key.1, refusal.message, "an unused consumer is closed without a commit");
+                debug!(group = ?self.key.1, refusal.message, "closed an idle REST consumer without committing its offsets");
             }
             drop(permit);
         });
@@ -166,7 +167,7 @@ impl Named {
             Err(TrySendError::Closed(_)) => Err(no_instance()),
             Err(TrySendError::Full(_)) => Err(Refusal::new(
                 429,
-                "Too many requests wait for this consumer",
+                "Too many requests are waiting for this consumer",
             )),
         }
     }
@@ -175,7 +176,8 @@ impl Named {
 fn no_instance() -> Refusal {
     Refusal::new(
         40403,
-        "Consumer instance not found. It lives on the broker that has created it, until 5 minutes after its last request",
+        "Consumer instance not found. An instance exists only on the broker that created it, and \
+         expires 5 minutes after its last request",
     )
 }
 

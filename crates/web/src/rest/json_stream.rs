@@ -66,7 +66,8 @@ impl JsonObjectStream {
         loop {
             let object = self.cut();
             if object.as_ref().map_or(self.buffer.len(), Bytes::len) > RECORD_BYTES_MAX {
-                let message = format_args!("A record has {} MiB at most", RECORD_BYTES_MAX >> 20);
+                let message =
+                    format_args!("A record can have at most {} MiB", RECORD_BYTES_MAX >> 20);
                 return self.end(Some(Refusal::new(413, message)));
             }
             if let Some(object) = object {

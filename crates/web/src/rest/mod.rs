@@ -45,10 +45,11 @@ static DESCRIPTION: LazyLock<Value> = LazyLock::new(|| json!(routes().into_opena
 #[openapi(info(
     title = "Raudal's REST proxy",
     version = "2 and 3",
-    description = "Records over HTTP. In version 2 the media type says how keys and values are written: \
-                   `application/vnd.kafka.FORMAT.v2+json`, with `binary` (Base64), `json`, `string`, `avro`, `jsonschema`, \
-                   `protobuf` or `xml` as the format. Where the cluster has logins, send `Authorization: Basic`. Every \
-                   refusal has an `error_code` and a `message`."
+    description = "Produce and consume records over HTTP. In version 2 the media type specifies \
+         the format of keys and values: `application/vnd.kafka.FORMAT.v2+json`, with `binary` \
+         (Base64), `json`, `string`, `avro`, `jsonschema`, `protobuf` or `xml` as the format. If \
+         the cluster requires authentication, send `Authorization: Basic`. Every error response \
+         has an `error_code` and a `message`."
 ))]
 struct Head;
 

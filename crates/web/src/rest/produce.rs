@@ -32,7 +32,7 @@ const EXPANSION_MAX: usize = 8;
 /// The size that even the smallest request may have after encoding, and for which it gets a [`Budget`].
 const ALLOWANCE_BYTES: usize = 1 << 20;
 
-/// Records to write. With a schema format, keys and values each need a schema or the id of one.
+/// Records to produce. With a schema format, keys and values each need a schema or a schema ID.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(super) struct NewRecords {
     /// It is registered under `TOPIC-key`.
@@ -45,14 +45,14 @@ pub(super) struct NewRecords {
     records: Box<RawValue>,
 }
 
-/// A record to write.
+/// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
 struct NewRecord {
     #[schema(value_type = Value, required = false)]
     key: Option<Box<RawValue>>,
     #[schema(value_type = Value, required = false)]
     value: Option<Box<RawValue>>,
-    /// Unless it is given, the key decides as in Java's producer.
+    /// By default the key determines the partition, as in the Java producer.
     partition: Option<i32>,
 }
 
@@ -70,7 +70,7 @@ type EncodedRecords = Vec<Option<Box<EncodedRecord>>>;
 /// A record that the producer has taken, or the reason why it has not.
 type SendResult = Result<Delivery, Box<Refusal>>;
 
-/// What became of each record, in their order.
+/// The result of each record, in the order of the request.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Written {
     offsets: Vec<Outcome>,
@@ -78,17 +78,17 @@ pub(super) struct Written {
     value_schema_id: Option<i32>,
 }
 
-/// Where all in-sync replicas have a record, or why it was not written.
+/// The partition and offset of a record that all in-sync replicas have acknowledged, or its error.
 #[derive(Debug, Default, Serialize, ToSchema)]
 struct Outcome {
     partition: Option<i32>,
     offset: Option<i64>,
-    /// 50003 if another attempt may succeed.
+    /// 50003 if the error is retriable.
     error_code: Option<u16>,
     error: Option<String>,
 }
 
-/// Writes records into a topic.
+/// Produces records to a topic.
 #[utoipa::path(post, path = "/topics/{topic}", params(("topic" = String, Path)),
     request_body(content = NewRecords, content_type = "application/vnd.kafka.json.v2+json"),
     responses((status = OK, body = Written)))]
@@ -100,7 +100,7 @@ pub(super) async fn produce(
     Box::pin(write(schemas, &topic, None, request)).await
 }
 
-/// Writes records into one partition.
+/// Produces records to one partition.
 #[utoipa::path(post, path = "/topics/{topic}/partitions/{partition}",
     params(("topic" = String, Path), ("partition" = i32, Path)),
     request_body(content = NewRecords, content_type = "application/vnd.kafka.json.v2+json"),
@@ -119,7 +119,8 @@ async fn write(
     partition: Option<i32>,
     request: Request,
 ) -> Result<Response> {
-    let types = "The Content-Type names the format, as in application/vnd.kafka.json.v2+json";
+    let types =
+        "The Content-Type must specify the format, as in application/vnd.kafka.json.v2+json";
     let embedding = Embedding::in_header(request.headers(), CONTENT_TYPE)
         .ok_or_else(|| Refusal::new(415, types))?;
     authorize_write(&schemas.viewer, topic)?;
@@ -181,7 +182,7 @@ impl NewRecords {
         if !(1..=RECORDS_MAX).contains(&count) {
             return Err(Refusal::new(
                 422,
-                format_args!("A request has 1 to {RECORDS_MAX} records"),
+                format_args!("A request must have 1 to {RECORDS_MAX} records"),
             ));
         }
         let mut records = list()?;
@@ -435,7 +436,7 @@ mod tests {
     fn the_number_of_records_is_checked_before_any_is_parsed() {
         let body = format!(r#"{{"records": [{}0]}}"#, "0,".repeat(RECORDS_MAX));
         let refusal = encode(&body, &Encoder::Json).unwrap_err();
-        assert_eq!(refusal.message, "A request has 1 to 100000 records");
+        assert_eq!(refusal.message, "A request must have 1 to 100000 records");
     }
 
     #[test]

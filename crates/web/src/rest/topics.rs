@@ -22,7 +22,7 @@ use crate::Viewer;
 use crate::service::Result;
 use crate::visit::for_records;
 
-/// The ids of the brokers that serve.
+/// The IDs of the live brokers.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct BrokerIds {
     brokers: Vec<i32>,
@@ -32,7 +32,7 @@ pub(super) struct BrokerIds {
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct TopicView {
     name: String,
-    /// Empty for a user who may not see them.
+    /// Empty if the user is not authorized to describe the topic's configs.
     configs: BTreeMap<String, Option<String>>,
     partitions: Vec<PartitionView>,
 }
@@ -53,11 +53,11 @@ struct ReplicaView {
     in_sync: bool,
 }
 
-/// The offsets that a partition has.
+/// The start and end offsets of a partition.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct OffsetRange {
     beginning_offset: i64,
-    /// That of the next record.
+    /// The offset of the next record.
     end_offset: i64,
 }
 
@@ -67,7 +67,7 @@ pub(super) struct From {
     offset: i64,
     /// How long to wait for a record, in milliseconds.
     timeout: Option<i64>,
-    /// One record is returned even if it is larger.
+    /// The size limit in bytes. The first record is returned even if it is larger.
     max_bytes: Option<i64>,
 }
 
@@ -137,7 +137,7 @@ pub(super) async fn partition(
     Ok(V2(view(&find(viewer.admin(), &name, index).await?)))
 }
 
-/// Tells where a partition begins and ends.
+/// Returns the start and end offsets of a partition.
 #[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}/offsets",
     params(("topic" = String, Path), ("partition" = i32, Path)), responses((status = OK, body = OffsetRange)))]
 pub(super) async fn partition_offsets(
@@ -161,7 +161,7 @@ pub(super) async fn partition_offsets(
     }))
 }
 
-/// Reads records of a partition without a consumer instance. `Accept` names the format; `binary` unless it does.
+/// Fetches records of a partition without a consumer instance. `Accept` selects the format; the default is `binary`.
 #[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}/records",
     params(("topic" = String, Path), ("partition" = i32, Path), From), responses((status = OK, body = Vec<ConsumedRecord>)))]
 pub(super) async fn partition_records(

@@ -44,7 +44,7 @@ impl FromRequestParts<App> for Cluster {
         let all =
             <(Extension<Viewer>, State<App>, HeaderMap)>::from_request_parts(parts, app).await;
         let (viewer, app, headers) =
-            all.map_err(|_never| Refusal::new(500, "The request has no user"))?;
+            all.map_err(|_never| Refusal::new(500, "The request has no authenticated user"))?;
         let id = app
             .node()
             .cluster_id()
@@ -56,13 +56,15 @@ impl FromRequestParts<App> for Cluster {
         if !parts.method.is_safe() && !is_produce && app.config().http.is_read_only {
             return Err(Refusal::new(
                 40301,
-                "This node changes no topics, configs or ACLs over HTTP: it has http.read.only",
+                "Topics, configs and ACLs cannot be changed over HTTP on this node: \
+                 http.read.only is set",
             ));
         }
         match parts.uri.path().split('/').nth(3) {
-            Some(named) if named != id => {
-                Err(Refusal::new(404, format_args!("This is the cluster {id}")))
-            }
+            Some(named) if named != id => Err(Refusal::new(
+                404,
+                format_args!("Unknown cluster ID: the ID of this cluster is {id}"),
+            )),
             _ => Ok(Self {
                 id,
                 viewer: viewer.0,
@@ -209,7 +211,7 @@ pub(super) async fn read_body<T: DeserializeOwned + Send + 'static>(
     Ok((parsed, reservation))
 }
 
-/// A topic to create. What is left out is the cluster's default.
+/// A topic to create. Omitted fields take the cluster's defaults.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TopicToCreate {
@@ -270,7 +272,7 @@ pub(super) struct NamedValue {
     value: String,
 }
 
-/// How many partitions a topic is to have.
+/// The new number of partitions of a topic.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct PartitionCount {
@@ -321,7 +323,7 @@ pub(super) async fn get_broker(
     Ok(Json(cluster.broker_json(&cluster.broker(id).await?)))
 }
 
-/// Lists the topics with their sizes.
+/// Lists the topics with their partition counts and replication factors.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics", params(("cluster" = String, Path)),
     responses((status = OK, body = Object)))]
 pub(super) async fn list_topics(cluster: Cluster) -> Result<Json<Value>> {
@@ -364,7 +366,7 @@ pub(super) async fn create_topic(
     ))
 }
 
-/// Describes a topic by its size.
+/// Describes a topic with its partition count and replication factor.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}", params(AtTopic), responses((status = OK, body = Object)))]
 pub(super) async fn get_topic(cluster: Cluster, Path(at): Path<AtTopic>) -> Result<Json<Value>> {
     let topic = cluster
@@ -437,7 +439,7 @@ pub(super) async fn list_partitions(
     ))
 }
 
-/// Describes a partition by its leader.
+/// Describes a partition with its leader.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/partitions/{partition}",
     params(AtTopic, ("partition" = i32, Path)), responses((status = OK, body = Object)))]
 pub(super) async fn get_partition(

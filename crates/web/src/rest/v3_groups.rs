@@ -136,7 +136,7 @@ fn lags(
 }
 
 fn no_offsets() -> Refusal {
-    Refusal::new(404, "The group has no committed offset there")
+    Refusal::new(404, "The group has no committed offset for this partition")
 }
 
 /// Turns `PreparingRebalance` into `PREPARING_REBALANCE`.

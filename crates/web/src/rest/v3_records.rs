@@ -45,7 +45,7 @@ const ENTRY_ID_CHARS_MAX: usize = 80;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Streams(BodyBudget);
 
-/// A record to write.
+/// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(super) struct StreamedRecord {
     /// Only in a batch, where it is required: 1 to 80 characters that identify the entry in the response.
@@ -54,11 +54,11 @@ pub(super) struct StreamedRecord {
     headers: Option<Vec<NewHeader>>,
     key: Option<Data>,
     value: Option<Data>,
-    /// As in `2026-01-31T12:00:00Z`, or seconds since 1970.
+    /// A timestamp such as `2026-01-31T12:00:00Z`, or seconds since the Unix epoch.
     timestamp: Option<String>,
 }
 
-/// Records to write with one request.
+/// Records to produce with one request.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(super) struct ProduceBatchRequest {
     /// 1 to 1,000 records, each with an `id` of its own.
@@ -80,7 +80,7 @@ struct NewHeader {
 struct Data {
     /// `BINARY`, `STRING` or `JSON`; with a schema `AVRO`, `JSONSCHEMA`, `PROTOBUF` or `XML`.
     r#type: Option<String>,
-    /// `TOPIC-key` or `TOPIC-value`, unless it is given.
+    /// The subject. The default is `TOPIC-key` or `TOPIC-value`.
     subject: Option<String>,
     /// Only `TOPIC_NAME`: for the others, give the subject.
     subject_name_strategy: Option<String>,
@@ -158,7 +158,7 @@ struct ProduceBatchResponse {
 /// A record that the producer has taken, and its response without partition and offset.
 type PendingRecord = (Delivery, Box<ProducedRecord>);
 
-/// Writes one record, or many that follow each other in the body. Each has a response with its own `error_code`.
+/// Produces one record, or a stream of records in the body. Each has a response with its own `error_code`.
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records", params(AtTopic),
     request_body = StreamedRecord, responses((status = OK, body = Object)))]
 pub(super) async fn produce_records(
@@ -200,7 +200,7 @@ pub(super) async fn produce_records(
     (status, [(CONTENT_TYPE, "application/json")], body).into_response()
 }
 
-/// Writes a list of records. Each succeeds or fails on its own, but none is written if the body is invalid.
+/// Produces a batch of records. Each succeeds or fails on its own, but none is produced if the body is invalid.
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records:batch", params(AtTopic),
     request_body = ProduceBatchRequest, responses((status = MULTI_STATUS, body = Object)))]
 pub(super) async fn produce_batch(
@@ -236,7 +236,7 @@ impl ProduceBatchRequest {
         let list = children(&self.entries).map_err(|error| error.within(".entries"))?;
         let list: Vec<_> = list.take(IN_FLIGHT_MAX + 1).collect();
         if !(1..=IN_FLIGHT_MAX).contains(&list.len()) {
-            let message = format_args!("A batch has 1 to {IN_FLIGHT_MAX} entries");
+            let message = format_args!("A batch must have 1 to {IN_FLIGHT_MAX} entries");
             return Err(Refusal::new(42208, message));
         }
         let (mut entries, mut ids) = (Vec::with_capacity(list.len()), HashSet::new());
@@ -340,8 +340,8 @@ impl Writer {
         let mut headers = Vec::new();
         for header in new.headers.into_iter().flatten() {
             let value = Encoder::Binary.encode(header.value.as_deref(), &mut Budget::new(0));
-            let value =
-                value.map_err(|reason| Refusal::new(400, format_args!("A header: {reason}")))?;
+            let value = value
+                .map_err(|reason| Refusal::new(400, format_args!("Invalid header: {reason}")))?;
             headers.push(RecordHeader::new(header.name, value));
         }
         let (key, produced_key) = self.encode(RecordSide::Key, new.key).await?.unzip();
@@ -416,7 +416,7 @@ impl Writer {
             (None, Some(_)) => {
                 return Err(Refusal::new(
                     400,
-                    "With this subject_name_strategy, give the subject",
+                    "This subject_name_strategy requires a subject",
                 ));
             }
         };
@@ -428,7 +428,7 @@ impl Writer {
             (None, Some(text), Some(Embedding::Schema(format))) => {
                 schemas.register(&subject, format, text).await?
             }
-            (None, Some(_), _) => return Err(Refusal::new(400, "A schema needs its type")),
+            (None, Some(_), _) => return Err(Refusal::new(400, "A schema requires a type")),
             (None, None, _) => schemas.version(&subject, choice.schema_version).await?,
         };
         let encoder = schemas.encoder(version["id"].as_i64(), &subject).await?;

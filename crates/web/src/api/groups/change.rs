@@ -22,16 +22,17 @@ use crate::json_body::{BODY_BYTES_MAX, read_json};
 use crate::service::excerpt;
 use crate::{ApiError, App, Result, Viewer};
 
-/// Where a group is to go on.
+/// A request to reset a group's offsets.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Reset {
-    /// As `kcli group reset --to`: `start`, `end`, `current`, an offset, `+10` or `-10` from what is committed,
-    /// `@` and a time, or `group:` and another group.
+    /// The target, as in `kcli group reset --to`: `start`, `end`, `current`, an offset, `+10` or `-10` relative to the
+    /// committed offset, `@` followed by a time, or `group:` followed by another group.
     to: String,
-    /// Unless they are given, all partitions in which the group has an offset, or the other group has.
+    /// The topics to reset. The default is all partitions in which the group, or the group to copy from, has a
+    /// committed offset.
     topics: Option<Vec<ResetTopic>>,
-    /// Only tells what would change.
+    /// Reports what would change without changing it.
     #[serde(default)]
     dry_run: bool,
 }
@@ -41,17 +42,17 @@ pub(super) struct Reset {
 #[serde(deny_unknown_fields)]
 struct ResetTopic {
     topic: String,
-    /// All, unless they are given.
+    /// The partitions to reset. The default is all partitions.
     partitions: Option<Vec<i32>>,
 }
 
-/// What has changed, or would.
+/// The offsets that were reset or, in a dry run, would be reset.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ResetDone {
     partitions: Vec<ResetPartition>,
     is_applied: bool,
-    /// Then only a dry run is possible.
+    /// Whether the group has members, in which case only a dry run is possible.
     has_members: bool,
 }
 
@@ -68,12 +69,12 @@ struct ResetPartition {
     after: Option<i64>,
     #[schema(required)]
     log_end: Option<i64>,
-    /// Why it is left where it is.
+    /// Why the offset was not reset.
     #[schema(required)]
     error: Option<String>,
 }
 
-/// Sets the offsets from which a group without members goes on.
+/// Resets the committed offsets of a group that has no members.
 #[utoipa::path(
     post, path = "/groups/{group}/reset", params(("group" = String, Path), GroupNameParams), request_body = Reset,
     responses((status = OK, body = ResetDone))
@@ -138,15 +139,16 @@ fn target(text: &str, now_ms: TimestampMs) -> Result<Target> {
         Ok(Target::File(_)) | Err(_) => {
             let refusal =
                 ApiError::bad_input(excerpt(format_args!("a group cannot be reset to {text:?}")));
-            Err(refusal.hint("write start, end, current, 42, +10, -10, @TIME or group:OTHER"))
+            Err(refusal.hint("use start, end, current, 42, +10, -10, @TIME or group:OTHER"))
         }
         Ok(target) => Ok(target),
     }
 }
 
 fn is_active(name: &str) -> ApiError {
-    ApiError::conflict(format!("group {name} has members: nothing was changed"))
-        .hint("a running consumer would commit over it: stop all of them first")
+    ApiError::conflict(format!("group {name} has members: nothing was changed")).hint(
+        "a running consumer would overwrite the offsets: stop all consumers of the group first",
+    )
 }
 
 /// The partitions to reset, and what is known of them.
@@ -172,7 +174,7 @@ async fn facts(
     };
     if keys.is_empty() {
         let refusal = ApiError::bad_input("there are no offsets to reset");
-        return Err(refusal.hint("say which topics the group is to read"));
+        return Err(refusal.hint("specify the topics whose offsets to reset"));
     }
     let (starts, ends) = survey.bounds(&keys).await;
     let any = IsolationLevel::ReadUncommitted;

@@ -24,13 +24,13 @@ use crate::{App, Result, Viewer};
 /// Lag in seconds takes a record of each partition. It is told of so many, those with the most lag.
 const AGED_COUNT_MAX: usize = 1000;
 
-/// All about a group.
+/// A group with its members and partitions.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct GroupDetail {
     #[serde(flatten)]
     facts: GroupFacts,
-    /// Empty without members.
+    /// The partition assignor. Empty if the group has no members.
     assignor: String,
     /// Null for classic groups.
     #[schema(required)]
@@ -38,7 +38,7 @@ pub(super) struct GroupDetail {
     /// Null for classic groups.
     #[schema(required)]
     assignment_epoch: Option<i32>,
-    /// The largest that is known of a partition. Null rather than 0 while a partition lags for an unknown time.
+    /// The largest known time lag of any partition. Null rather than 0 if a partition has lag of unknown age.
     #[schema(required)]
     lag_seconds: Option<f64>,
     members: Vec<GroupMember>,
@@ -58,14 +58,14 @@ struct GroupMember {
     partitions: Vec<AssignedPartition>,
 }
 
-/// A partition that a member reads.
+/// A partition that is assigned to a member.
 #[derive(Debug, Serialize, ToSchema)]
 struct AssignedPartition {
     topic: String,
     partition: i32,
 }
 
-/// How far a group has read a partition, and which member reads it.
+/// A group's committed offset and lag in a partition, and the member to which the partition is assigned.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct GroupPartition {
@@ -77,8 +77,8 @@ struct GroupPartition {
     log_end: Option<i64>,
     #[schema(required)]
     lag: Option<i64>,
-    /// The age of the oldest record that is not read. Null for users who may not read the topic, and if the record
-    /// was not fetched within a second.
+    /// The age of the oldest unconsumed record. Null if the user is not authorized to read the topic, or the record was
+    /// not fetched within a second.
     #[schema(required)]
     lag_seconds: Option<f64>,
     #[schema(required)]

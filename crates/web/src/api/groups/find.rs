@@ -18,7 +18,7 @@ pub(super) async fn listed(survey: &Survey, name: &str) -> Result<ListedGroup> {
         None => missing(name),
         Some((node, why)) => ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,
-            format!("group {name} is not found, but broker {node} may have it: {why}"),
+            format!("group {name} was not found, but may be on broker {node}: {why}"),
         ),
     })
 }

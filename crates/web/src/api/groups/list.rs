@@ -12,11 +12,11 @@ use utoipa::ToSchema;
 use crate::api::Unreached;
 use crate::{Result, Viewer};
 
-/// Groups by id.
+/// Groups, sorted by ID.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Groups {
     groups: Vec<GroupSummary>,
-    /// The groups of these brokers are missing, and so is the lag in the partitions that they lead.
+    /// Brokers that did not respond. Their groups are missing, as is the lag of the partitions that they lead.
     unreachable: Vec<Unreached>,
 }
 
@@ -25,12 +25,12 @@ pub(super) struct Groups {
 struct GroupSummary {
     #[serde(flatten)]
     facts: GroupFacts,
-    /// How many members it has; null if it could not be described.
+    /// The number of members; null if the group could not be described.
     #[schema(required)]
     members: Option<usize>,
 }
 
-/// What the list and the page of a group both tell.
+/// The fields that a group's summary and its details have in common.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct GroupFacts {
@@ -38,17 +38,18 @@ pub(super) struct GroupFacts {
     /// `classic` or `consumer`.
     #[serde(rename = "type")]
     group_type: String,
-    /// In Kafka's words, as `Stable` or `Empty`.
+    /// Kafka's name for the group state, such as `Stable` or `Empty`.
     state: String,
-    /// As `consumer` or `connect`; empty for a group that only stores offsets.
+    /// The protocol type, such as `consumer` or `connect`; empty for a group that only stores offsets.
     protocol_type: String,
     coordinator: i32,
-    /// Over the partitions whose lag is known; null if that is none.
+    /// The total lag of the partitions whose lag is known; null if there are none.
     #[schema(required)]
     total_lag: Option<i64>,
-    /// Partitions with records whose lag is not known: no leader has told their end, or nothing is committed.
+    /// The number of non-empty partitions whose lag is unknown, because the leader did not report the end offset or no
+    /// offset is committed.
     unknown_partitions: usize,
-    /// The topics in which it has offsets or assigned partitions.
+    /// The topics in which the group has committed offsets or assigned partitions.
     topics: Vec<String>,
 }
 

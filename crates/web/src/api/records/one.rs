@@ -27,7 +27,7 @@ pub(super) struct Place {
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Download {
-    /// The value, unless it is given.
+    /// The part of the record to download. The default is the value.
     #[param(inline)]
     part: Option<Part>,
 }
@@ -39,7 +39,7 @@ enum Part {
     Value,
 }
 
-/// Reads one record whole: text is cut only above 16 MB, and binary above 1 MB.
+/// Returns one complete record. Text is truncated only above 16 MB, and binary data above 1 MB.
 #[utoipa::path(
     get, path = "/topics/{topic}/records/{partition}/{offset}", params(Place),
     responses((status = OK, body = ShownRecord))
@@ -64,7 +64,7 @@ pub(super) async fn record(
 /// Downloads the bytes of a record's value or key.
 #[utoipa::path(
     get, path = "/topics/{topic}/records/{partition}/{offset}/raw", params(Place, Download),
-    responses((status = OK, content_type = "application/octet-stream", description = "The bytes as they are."))
+    responses((status = OK, content_type = "application/octet-stream", description = "The raw bytes."))
 )]
 pub(super) async fn download_record(
     viewer: Viewer,

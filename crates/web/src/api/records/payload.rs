@@ -29,7 +29,7 @@ impl<'de> Visitor<'de> for PayloadVisitor {
     type Value = Payload;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a text, {\"base64\": …}, {\"hex\": …} or null")
+        f.write_str("a string, {\"base64\": …}, {\"hex\": …} or null")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Payload, E> {

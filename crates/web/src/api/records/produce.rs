@@ -36,23 +36,24 @@ const HEADER_COST_BYTES: usize = 16;
 /// What the producer may buffer besides one record, however often the record is repeated.
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// A record to write.
+/// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Produce {
     key: Option<Payload>,
-    /// Null deletes the key in a compacted topic.
+    /// Null produces a tombstone, which deletes the key in a compacted topic.
     value: Option<Payload>,
-    /// 1000 at most.
+    /// At most 1000 headers.
     #[serde(default, deserialize_with = "at_most::<_, _, HEADER_COUNT_MAX>")]
     headers: Vec<NewHeader>,
-    /// Unless it is given, the key decides as in Java's producer; without a key it is any whose leader answers.
+    /// By default the key determines the partition, as in the Java producer. Without a key, any partition whose leader
+    /// responds is used.
     partition: Option<i32>,
-    /// How often to write it, all in one partition: 1 to 10,000 times, and 16 MB in all.
+    /// How many times to produce the record, all to one partition: 1 to 10,000 times, and at most 16 MB in total.
     repeat: Option<usize>,
 }
 
-/// A header to write.
+/// A header of a record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewHeader {
@@ -60,17 +61,17 @@ struct NewHeader {
     value: Option<Payload>,
 }
 
-/// The last record that was written. All in-sync replicas have it.
+/// The last record that was produced. All in-sync replicas have acknowledged it.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Produced {
     partition: i32,
     offset: i64,
     timestamp: i64,
-    /// How many were written.
+    /// The number of records that were produced.
     count: usize,
 }
 
-/// Writes a record, once or several times.
+/// Produces a record, once or several times.
 #[utoipa::path(
     post, path = "/topics/{topic}/records", params(("topic" = String, Path)), request_body = Produce,
     responses((status = OK, body = Produced))
@@ -109,7 +110,9 @@ impl Produce {
     fn into_record(self, topic: &str) -> Result<(Record, usize)> {
         let count = self.repeat.unwrap_or(1);
         if !(1..=REPEAT_MAX).contains(&count) {
-            return Err(ApiError::bad_input(format!("repeat is 1 to {REPEAT_MAX}")));
+            return Err(ApiError::bad_input(format!(
+                "repeat must be between 1 and {REPEAT_MAX}"
+            )));
         }
         let headers = self.headers.into_iter();
         let headers = headers.map(|it| Ok(RecordHeader::new(&*it.name, bytes(it.value)?)));
@@ -123,7 +126,7 @@ impl Produce {
         };
         let size = size_bytes(&record.key, &record.value, &record.headers);
         if (size + record.headers.len() * HEADER_COST_BYTES) * count > BYTES_MAX {
-            let message = format!("one request writes {} MB at most", BYTES_MAX >> 20);
+            let message = format!("one request can produce at most {} MB", BYTES_MAX >> 20);
             return Err(ApiError::bad_input(message).hint("kcli produce has no such limit"));
         }
         Ok((record, count))

@@ -21,26 +21,28 @@ const TIME_MAX: Duration = Duration::from_mins(1);
 #[derive(Debug, Default, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct SearchQuery {
-    /// `newest` (the default) goes back in time. `earliest`, `offset:N` and `@MILLISECONDS` go forward. `live` follows
-    /// the end. A token of an `end` event keeps its direction; it is sent with the same other parameters.
+    /// `newest` (the default) searches backward. `earliest`, `offset:N` and `@MILLISECONDS` search forward. `live`
+    /// follows new records. A page token from an `end` event keeps its direction, and must be sent with the same other
+    /// parameters.
     from: Option<String>,
-    /// Only these partitions, with commas between them.
+    /// Filters by a comma-separated list of partitions.
     partition: Option<String>,
-    /// How many records: 50, unless it is given, and 1000 at most.
+    /// The maximum number of records: 50 by default, at most 1000.
     limit: Option<usize>,
-    /// A text in the key, the value, or a header's name or value, in any case.
+    /// Text to find in the key, the value, or a header's name or value, ignoring case.
     text: Option<String>,
-    /// A text in the key, in any case.
+    /// Text to find in the key, ignoring case.
     key: Option<String>,
-    /// A header's name, or `name=text` for a text in its value. Up to ten times.
+    /// A header name, or `name=text` to find text in that header's value. Can be repeated up to ten times.
     #[param(required = false)]
     header: Vec<String>,
     /// The latest timestamp.
     until: Option<i64>,
-    /// `committed` (the default) leaves out transactions that are open or were aborted; `uncommitted` does not.
+    /// The isolation level: `committed` (the default) omits open and aborted transactions, and `uncommitted` includes
+    /// them.
     isolation: Option<String>,
-    /// The search stops after about so many records were looked at: 1,000,000, unless it is given, and 100,000,000
-    /// at most. It stops after a minute, too.
+    /// The approximate maximum number of records to scan: 1,000,000 by default, at most 100,000,000. A search also
+    /// stops after one minute.
     scan: Option<u64>,
 }
 
@@ -49,7 +51,7 @@ impl SearchQuery {
     pub(super) fn parse(pairs: Vec<(String, String)>) -> Result<Self> {
         let mut query = Self::default();
         for (name, value) in pairs {
-            let wrong = || ApiError::bad_input(format!("{name} is a number from 0 on"));
+            let wrong = || ApiError::bad_input(format!("{name} must be a non-negative integer"));
             match name.as_str() {
                 "from" => query.from = Some(value),
                 "partition" => query.partition = Some(value),
@@ -60,7 +62,7 @@ impl SearchQuery {
                 "until" => query.until = Some(natural(&value).ok_or_else(wrong)?),
                 "isolation" => query.isolation = Some(value),
                 "scan" => query.scan = Some(natural(&value).ok_or_else(wrong)?),
-                _ => return Err(ApiError::bad_input(format!("there is no parameter {name}"))),
+                _ => return Err(ApiError::bad_input(format!("unknown parameter {name}"))),
             }
         }
         Ok(query)
@@ -79,8 +81,7 @@ impl SearchQuery {
                 _ => Token::parse(text).map(Start::Token),
             },
         };
-        let wrong =
-            "from is newest, earliest, live, offset:N, @MILLISECONDS or the token of a page";
+        let wrong = "from must be newest, earliest, live, offset:N, @MILLISECONDS or a page token";
         start.map(Some).ok_or_else(|| ApiError::bad_input(wrong))
     }
 
@@ -90,7 +91,7 @@ impl SearchQuery {
             return Ok(None);
         };
         let all: Option<_> = text.split(',').map(|it| natural(it.trim())).collect();
-        let wrong = || ApiError::bad_input("partition is numbers with commas between them");
+        let wrong = || ApiError::bad_input("partition must be a comma-separated list of numbers");
         all.map(Some).ok_or_else(wrong)
     }
 
@@ -100,13 +101,19 @@ impl SearchQuery {
             self.scan.unwrap_or(SCAN_DEFAULT),
         );
         if !(1..=LIMIT_MAX).contains(&limit) || !(1..=SCAN_MAX).contains(&scan) {
-            let message = format!("limit is 1 to {LIMIT_MAX}, and scan 1 to {SCAN_MAX}");
+            let message = format!(
+                "limit must be between 1 and {LIMIT_MAX}, and scan between 1 and {SCAN_MAX}"
+            );
             return Err(ApiError::bad_input(message));
         }
         let isolation_level = match self.isolation.as_deref() {
             None | Some("committed") => IsolationLevel::ReadCommitted,
             Some("uncommitted") => IsolationLevel::ReadUncommitted,
-            Some(_) => return Err(ApiError::bad_input("isolation is committed or uncommitted")),
+            Some(_) => {
+                return Err(ApiError::bad_input(
+                    "isolation must be committed or uncommitted",
+                ));
+            }
         };
         let (text, key) = (self.text.as_deref(), self.key.as_deref());
         let (text, key) = (text.unwrap_or_default(), key.unwrap_or_default());

@@ -35,21 +35,21 @@ enum SearchEvent {
     Failure(ErrorDetail),
 }
 
-/// How far a search is. It is the first event, comes when it changes but at most five times a second, and before
-/// `end`.
+/// The progress of a search. It is sent first, when it changes (at most five times a second), and before `end`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct SearchProgress {
-    /// Records that were looked at.
+    /// The number of records that were scanned.
     scanned: u64,
     scanned_bytes: u64,
-    /// Offsets that were not looked at yet; null in a live view.
+    /// The number of offsets that remain to be scanned; null in a live view.
     #[schema(required)]
     remaining: Option<u64>,
-    /// Offsets that a live view has passed over to stay at the end. It shows 200 records a second at most.
+    /// The number of offsets that a live view skipped to keep up. It shows at most 200 records a second.
     skipped: u64,
     unreachable: Vec<Unreached>,
-    /// Partitions that are not read: they have no leader, or it does not answer, or did not on the first page.
+    /// Partitions that are not searched because they have no leader, or the leader does not respond or did not respond
+    /// for the first page.
     missing_partitions: Vec<i32>,
 }
 
@@ -57,15 +57,17 @@ struct SearchProgress {
 #[derive(Debug, Serialize, ToSchema)]
 struct SearchEnd {
     reason: EndReason,
-    /// `from` for the next page; null if there is none.
+    /// The value of `from` for the next page; null if there is none.
     #[schema(required)]
     next: Option<String>,
-    /// `from` for a search in the other direction from where this page began; null if nothing is there.
+    /// The value of `from` to search in the opposite direction from the start of this page; null if there are no
+    /// records in that direction.
     #[schema(required)]
     previous: Option<String>,
 }
 
-/// Why a page ends: it is full (`limit`), all was looked at (`end`), or as much as one search may (`scanLimit`).
+/// Why a page ends: it is full (`limit`), all records were scanned (`end`), or the scan limit was reached
+/// (`scanLimit`).
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 enum EndReason {
@@ -74,10 +76,10 @@ enum EndReason {
     ScanLimit,
 }
 
-/// Searches the records of a topic, or follows its end.
+/// Searches the records of a topic, or follows new records.
 ///
-/// Records of a partition come in the order of their offsets, and those of different partitions by timestamp. Keys
-/// and values are cut at 4 KB.
+/// Records of one partition are ordered by offset, and records of different partitions by timestamp. Keys and values
+/// are truncated at 4 KB.
 #[utoipa::path(
     get, path = "/topics/{topic}/records", params(("topic" = String, Path), SearchQuery),
     responses((status = OK, content_type = "text/event-stream", body = SearchEvent))

@@ -52,7 +52,7 @@ async fn take(seats: &Arc<Semaphore>, count: usize, what: &str) -> Result<Seat> 
     match timeout(WAIT_MAX, Arc::clone(seats).acquire_owned()).await {
         Ok(Ok(seat)) => Ok(seat),
         _ => {
-            let message = format!("this node serves {count} {what} already");
+            let message = format!("this node is already serving the maximum of {count} {what}");
             let refusal = ApiError::new(StatusCode::TOO_MANY_REQUESTS, message);
             Err(refusal.hint("try again in a moment, or use the console of another broker"))
         }

@@ -25,7 +25,7 @@ use crate::{Result, Viewer};
 const SHOWN_WITHIN: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// A topic to create. What is left out is the broker's default.
+/// A topic to create. Omitted fields take the broker's defaults.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct NewTopic {
@@ -37,12 +37,12 @@ pub(super) struct NewTopic {
         deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
     )]
     configs: BTreeMap<String, String>,
-    /// Only checks whether it could be done.
+    /// Validates the request without applying it.
     #[serde(default)]
     dry_run: bool,
 }
 
-/// A topic that was created, or would be.
+/// A topic that was created or, in a dry run, would be created.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Created {
@@ -51,7 +51,7 @@ pub(super) struct Created {
     replication_factor: i16,
 }
 
-/// Changes of a topic's configs, which are made all or none.
+/// Changes to a topic's configs, which are applied atomically.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct ConfigChanges {
@@ -60,21 +60,21 @@ pub(super) struct ConfigChanges {
         deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
     )]
     set: BTreeMap<String, String>,
-    /// These get their defaults again.
+    /// The configs to reset to their defaults.
     #[serde(default, deserialize_with = "at_most::<_, _, CONFIG_COUNT_MAX>")]
     unset: Vec<String>,
-    /// Only checks whether it could be done.
+    /// Validates the request without applying it.
     #[serde(default)]
     dry_run: bool,
 }
 
-/// More partitions for a topic.
+/// A request to add partitions to a topic.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct MorePartitions {
-    /// How many it is to have in all.
+    /// The new total number of partitions.
     to: i32,
-    /// Only checks whether it could be done.
+    /// Validates the request without applying it.
     #[serde(default)]
     dry_run: bool,
 }
@@ -82,7 +82,7 @@ pub(super) struct MorePartitions {
 /// Creates a topic.
 #[utoipa::path(post, path = "/topics", request_body = NewTopic, responses(
     (status = CREATED, body = Created),
-    (status = OK, body = Created, description = "A dry run has found nothing wrong."),
+    (status = OK, body = Created, description = "The dry run succeeded."),
 ))]
 pub(super) async fn create_topic(
     viewer: Viewer,
@@ -126,7 +126,7 @@ pub(super) async fn delete_topic(viewer: Viewer, Path(name): Path<String>) -> Re
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Sets configs of a topic, or gives them their defaults again.
+/// Sets configs of a topic, or resets them to their defaults.
 #[utoipa::path(
     patch, path = "/topics/{topic}/configs", params(("topic" = String, Path)), request_body = ConfigChanges,
     responses((status = NO_CONTENT))
@@ -159,7 +159,7 @@ pub(super) async fn change_topic_configs(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Adds partitions to a topic. Keys go to other partitions from then on.
+/// Adds partitions to a topic. This changes the mapping of keys to partitions.
 #[utoipa::path(
     post, path = "/topics/{topic}/partitions", params(("topic" = String, Path)), request_body = MorePartitions,
     responses((status = NO_CONTENT))

@@ -18,7 +18,7 @@ use crate::api::{Config, Unreached};
 use crate::changes::only;
 use crate::{Result, Viewer};
 
-/// All about a topic.
+/// A topic with its partitions, configs and consumer groups.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct TopicDetail {
@@ -27,9 +27,9 @@ pub(super) struct TopicDetail {
     #[schema(required)]
     min_in_sync_replicas: Option<usize>,
     partitions: Vec<TopicPartition>,
-    /// By name. Empty for users who may not read them.
+    /// Sorted by name. Empty if the user is not authorized to describe the topic's configs.
     configs: Vec<TopicConfig>,
-    /// The groups that have offsets in it, or members that are assigned to it.
+    /// The groups that have committed offsets or assigned partitions in the topic.
     groups: Vec<TopicReader>,
     unreachable: Vec<Unreached>,
 }
@@ -39,7 +39,7 @@ pub(super) struct TopicDetail {
 #[serde(rename_all = "camelCase")]
 struct TopicPartition {
     partition: i32,
-    /// -1 if it has none.
+    /// The ID of the leader; -1 if there is none.
     leader: i32,
     leader_epoch: i32,
     replicas: Vec<i32>,
@@ -53,7 +53,7 @@ struct TopicPartition {
     /// The high watermark: the offset of the next record.
     #[schema(required)]
     latest: Option<i64>,
-    /// Of its largest replica.
+    /// The size of the largest replica.
     #[schema(required)]
     size_bytes: Option<i64>,
 }
@@ -64,17 +64,17 @@ struct TopicPartition {
 struct TopicConfig {
     #[serde(flatten)]
     config: Config,
-    /// What holds if the topic does not set it.
+    /// The value that applies if the topic does not override it.
     #[schema(required)]
     default_value: Option<String>,
 }
 
-/// A group that reads a topic.
+/// A group that consumes a topic.
 #[derive(Debug, Serialize, ToSchema)]
 struct TopicReader {
     group: String,
     state: String,
-    /// In this topic, over the partitions whose lag is known.
+    /// The group's total lag in the partitions of this topic whose lag is known.
     #[schema(required)]
     lag: Option<i64>,
 }

@@ -25,11 +25,11 @@ pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wanted {
-    /// Also the cluster's own topics.
+    /// Includes internal topics.
     internal: Option<bool>,
 }
 
-/// Topics by name.
+/// Topics, sorted by name.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Topics {
     topics: Vec<TopicSummary>,
@@ -41,33 +41,33 @@ pub(super) struct Topics {
 struct TopicSummary {
     #[serde(flatten)]
     facts: TopicFacts,
-    /// How many partitions it has.
+    /// The number of partitions.
     partitions: usize,
 }
 
-/// What the list and the page of a topic both tell.
+/// The fields that a topic's summary and its details have in common.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct TopicFacts {
     name: String,
     id: String,
     replication_factor: usize,
-    /// Partitions without a leader.
+    /// The number of offline partitions, which have no leader.
     leaderless: usize,
-    /// Partitions with a replica that is out of sync.
+    /// The number of under-replicated partitions.
     under_replicated: usize,
     is_internal: bool,
-    /// That of its worst partition.
+    /// The state of the topic's worst partition.
     state: State,
-    /// The offsets between the start and the end of its logs: a compacted topic has fewer records. Null if a leader
-    /// has not told.
+    /// The number of offsets between the start and the end of all partitions; a compacted topic has fewer records. Null
+    /// if a leader did not report its offsets.
     #[schema(required)]
     records: Option<i64>,
-    /// One copy: the largest replica of each partition. Null if a partition's is not known, as for users who may not
-    /// describe the cluster.
+    /// The size without replication: the sum of the largest replica of each partition. Null if a size is unknown, for
+    /// example without the Describe permission on the cluster.
     #[schema(required)]
     size_bytes: Option<i64>,
-    /// Null for users who may not read its configs.
+    /// Null if the user is not authorized to describe the topic's configs.
     #[schema(required)]
     cleanup_policy: Option<String>,
 }

@@ -20,20 +20,21 @@ use crate::changes::{carry_out, refuse_if_all_failed};
 use crate::json_body::{BODY_BYTES_MAX, read_json};
 use crate::{ApiError, Result, Viewer};
 
-/// Which records are to go.
+/// The records to delete.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Purge {
-    /// All, unless they are given.
+    /// The partitions to purge. The default is all partitions.
     partitions: Option<Vec<i32>>,
-    /// The first record to keep: an offset, `@` and milliseconds since 1970, or `end` (the default) to keep none.
+    /// The first record to keep: an offset, `@` followed by milliseconds since the Unix epoch, or `end` (the default)
+    /// to keep none.
     before: Option<String>,
-    /// Only tells what would go.
+    /// Reports what would be deleted without deleting it.
     #[serde(default)]
     dry_run: bool,
 }
 
-/// What has gone, or would.
+/// The records that were deleted or, in a dry run, would be deleted.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Purged {
@@ -73,8 +74,8 @@ pub(super) async fn purge_records(
     let keys = keys(&topic, &chosen(&topic, purge.partitions.as_deref())?);
     let configs = configs(viewer.admin(), &name).await;
     if value(&configs, CLEANUP_POLICY).is_some_and(|policy| !policy.contains("delete")) {
-        let refusal = ApiError::bad_input(format!("topic {name} is only compacted"));
-        return Err(refusal.hint("records can be purged where cleanup.policy contains delete"));
+        let refusal = ApiError::bad_input(format!("topic {name} has cleanup.policy=compact"));
+        return Err(refusal.hint("records can be purged only if cleanup.policy contains delete"));
     }
     let (starts, mut after) = plan(&survey, &keys, point).await?;
     refuse_if_all_failed(after.values())?;
@@ -110,7 +111,7 @@ fn first_kept(text: &str) -> Result<Point> {
         None if text == "end" => Some(Point::End),
         None => natural(text).map(Point::At),
     };
-    point.ok_or_else(|| ApiError::bad_input("before is an offset, @MILLISECONDS or end"))
+    point.ok_or_else(|| ApiError::bad_input("before must be an offset, @MILLISECONDS or end"))
 }
 
 /// The log start offsets now, and after the purge.
@@ -125,9 +126,9 @@ async fn plan(
         && offset > *last
     {
         let refusal = ApiError::bad_input(format!(
-            "no log reaches {offset}: the last offset is {last}"
+            "offset {offset} is beyond the end of every partition: the last offset is {last}"
         ));
-        return Err(refusal.hint("to delete all there is, purge before end"));
+        return Err(refusal.hint("to delete all records, set before to end"));
     }
     let by_time = match point {
         Point::Time(ms) => {
