@@ -146,7 +146,8 @@ impl Bundle {
     /// # Errors
     /// Another registry has stored what this one does not read.
     pub fn parse(&self) -> schemas::Result<Schema> {
-        let unknown = || schemas::Error::Invalid(format!("{} is no schema type", self.schema_type));
+        let unknown =
+            || schemas::Error::Invalid(format!("{} is not a schema type", self.schema_type));
         let dependencies = self.dependencies.iter().cloned();
         let dependencies: Vec<_> = dependencies
             .map(|(name, text)| Dependency { name, text })

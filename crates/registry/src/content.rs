@@ -255,10 +255,11 @@ impl RuleSet {
                     RuleMode::Upgrade | RuleMode::Downgrade | RuleMode::UpDown
                 );
                 if name.is_empty() || r#type.is_empty() || !names.insert(name) {
-                    return Some(format!("Rule '{name}' needs a type, and a name of its own"));
+                    return Some(format!("Rule '{name}' needs a type and a unique name"));
                 } else if is_migration != (index == 0) {
                     return Some(format!(
-                        "Rule '{name}': UPGRADE, DOWNGRADE and UPDOWN are the modes of migration rules, and only theirs"
+                        "Rule '{name}': migration rules must use the mode UPGRADE, DOWNGRADE or \
+                         UPDOWN, and other rules must not"
                     ));
                 }
             }

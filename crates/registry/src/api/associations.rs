@@ -104,7 +104,7 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
     {
         return Err(Reply::error(
             40301,
-            "This needs the permission AlterConfigs on a topic",
+            "This request requires the AlterConfigs permission on a topic",
         ));
     }
     let mut wanted: Wanted = request.body()?;
@@ -118,7 +118,7 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
             .is_some_and(|it| it != TOPIC)
     {
         return Err(invalid(
-            "the resource is a topic, with a name and a namespace",
+            "the resource must be a topic, with a name and a namespace",
         ));
     }
     if wanted.resource_id.is_none() && !request.call.is_set("dryRun") {
@@ -131,12 +131,12 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
             .iter()
             .any(|it| it.key.association_type == new.key.association_type)
         {
-            return Err(invalid("each associationType may be there once"));
+            return Err(invalid("each associationType can occur only once"));
         }
         // All parts are decided against the state before them.
         let mut sharing = made.iter().filter(|it| it.key.subject == new.key.subject);
         if sharing.any(|it| are_exclusive(it, &new)) {
-            return Err(invalid("a strong association has its subject to itself"));
+            return Err(invalid("a STRONG association cannot share its subject"));
         }
         made.push(new);
     }
@@ -202,7 +202,7 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
     }
     match part.schema {
         Some(_) if new.lifecycle == Lifecycle::Weak => {
-            return Err(invalid("a WEAK association has no schema"));
+            return Err(invalid("a WEAK association cannot have a schema"));
         }
         Some(schema) => drop(register::under(
             request,
@@ -228,7 +228,7 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
 fn planned(request: &Request<'_>, wanted: &Wanted, part: &Part) -> Routed<Association> {
     let kind = part.association_type.as_deref().unwrap_or("value");
     if !["key", "value"].contains(&kind) {
-        return Err(invalid("associationType is key or value"));
+        return Err(invalid("associationType must be key or value"));
     }
     let by_schema = if part.schema.is_some() {
         Lifecycle::Strong
@@ -238,7 +238,7 @@ fn planned(request: &Request<'_>, wanted: &Wanted, part: &Part) -> Routed<Associ
     let lifecycle = part.lifecycle.unwrap_or(by_schema);
     let subject = match (&part.subject, lifecycle) {
         (Some(name), _) => request.subject(name),
-        (None, Lifecycle::Weak) => return Err(invalid("a WEAK association names its subject")),
+        (None, Lifecycle::Weak) => return Err(invalid("a WEAK association requires a subject")),
         (None, Lifecycle::Strong) => {
             let context = subject::context_named(&wanted.resource_namespace);
             subject::join(&context, &format!("{}-{kind}", wanted.resource_name))
@@ -247,7 +247,7 @@ fn planned(request: &Request<'_>, wanted: &Wanted, part: &Part) -> Routed<Associ
     let frozen = part.frozen.unwrap_or(part.schema.is_some());
     if frozen && lifecycle == Lifecycle::Weak {
         return Err(invalid(
-            "a WEAK association has no schema, and is not frozen",
+            "a WEAK association cannot have a schema or be frozen",
         ));
     }
     let key = AssociationKey {

@@ -24,7 +24,7 @@ pub(super) fn version(request: &mut Request<'_>, name: &str, number: &str) -> Ro
     if is_last && !is_permanent && state.associations_of(&subject).next().is_some() {
         return Err(Reply::error(
             40907,
-            format_args!("{which} is the last one of an associated subject"),
+            format_args!("{which} is the last version of an associated subject"),
         ));
     }
     check_unreferenced(request, version, is_permanent, |_| false)?;

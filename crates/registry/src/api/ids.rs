@@ -152,7 +152,7 @@ fn readable<'a>(
         return Err(Reply::error(40403, format_args!("Schema {id} not found")));
     }
     let first = versions.iter().position(|it| request.may_read(it));
-    let refusal = "This needs the permission Describe on a topic that has this schema";
+    let refusal = "This request requires the Describe permission on a topic that has this schema";
     versions[..=first.ok_or_else(|| Reply::error(40301, refusal))?].rotate_right(1);
     Ok(versions)
 }

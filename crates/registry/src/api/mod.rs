@@ -137,8 +137,10 @@ fn check_size(state: &State, call: &Call, records: &[Record]) -> Result<(), Repl
     // A full registry can still be tidied.
     if state.size_bytes > STATE_BYTES_MAX && call.method != "DELETE" && !records.is_empty() {
         let megabytes = STATE_BYTES_MAX >> 20;
-        let message =
-            format_args!("The registry holds {megabytes} MiB already; delete versions permanently");
+        let message = format_args!(
+            "The registry has reached its limit of {megabytes} MiB; delete versions \
+                 permanently"
+        );
         return Err(Reply::error(42205, message));
     }
     Ok(())

@@ -102,7 +102,7 @@ pub(super) fn parse(request: &mut Request<'_>, content: &Content, context: &str)
     let name = content.type_name();
     let unknown = || {
         invalid_schema(format_args!(
-            "the type {name} is none of AVRO, JSON, PROTOBUF and XML"
+            "the type {name} is not AVRO, JSON, PROTOBUF or XML"
         ))
     };
     let format = Format::named(name).ok_or_else(unknown)?;
@@ -158,13 +158,13 @@ impl<'a> Walk<'a> {
             );
             let Some(version) = self.state.version(&subject, number) else {
                 return Err(invalid_schema(format_args!(
-                    "it refers to version {number} of {subject}, which is not there"
+                    "it refers to version {number} of {subject}, which does not exist"
                 )));
             };
             // Only records that were not written by this registry can say so.
             if self.path.contains(&version.place()) {
                 return Err(invalid_schema(format_args!(
-                    "its references form a circle through {subject}"
+                    "its references form a cycle through {subject}"
                 )));
             }
             if !self.names.insert(&reference.name) {
@@ -177,7 +177,8 @@ impl<'a> Walk<'a> {
                 || self.size_bytes > BYTES_MAX
             {
                 return Err(invalid_schema(format_args!(
-                    "it may refer to {COUNT_MAX} schemas with {} MiB in all, {DEPTH_MAX} references deep",
+                    "it can refer to at most {COUNT_MAX} schemas with a total of {} MiB, \
+                     {DEPTH_MAX} references deep",
                     BYTES_MAX >> 20
                 )));
             }

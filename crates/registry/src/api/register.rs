@@ -173,7 +173,8 @@ pub(super) fn under(
         .versions(subject)
         .next_back()
         .map_or(Some(1), |it| it.number.checked_add(1));
-    let next = next.ok_or_else(|| Reply::error(42205, "The subject has used up its versions"))?;
+    let next = next
+        .ok_or_else(|| Reply::error(42205, "The subject has reached the maximum version number"))?;
     match (request.state.mode_of(subject), id) {
         (Mode::Import, Some(id)) => {
             // Ids are shared by all subjects, and an import may take any.
@@ -183,7 +184,7 @@ pub(super) fn under(
         }
         (Mode::Import, None) => Err(not_permitted(
             subject,
-            "is in import mode, where a schema comes with its id",
+            "is in import mode, which requires an id with each schema",
         )),
         (_, Some(_)) => Err(not_permitted(subject, "is not in import mode")),
         (_, None) if number.is_some_and(|it| it > 0 && it != next) => Err(invalid_schema(
@@ -439,7 +440,8 @@ fn evolve(
         .map_or(0, |it| it.highest_id)
         .max(request.given_id);
     let id = same.map(|it| it.id).or(highest.checked_add(1));
-    let id = id.ok_or_else(|| Reply::error(42205, "The context has used up its ids"))?;
+    let id =
+        id.ok_or_else(|| Reply::error(42205, "The context has reached the maximum schema ID"))?;
     Ok(write(request, subject, number, id, content))
 }
 
@@ -462,7 +464,10 @@ fn import(
         ));
     }
     if state.version(subject, number).is_some_and(|it| it.id != id) {
-        return Err(not_permitted(subject, "has another schema in that version"));
+        return Err(not_permitted(
+            subject,
+            "has a different schema in that version",
+        ));
     }
     Ok(write(request, subject, number, id, content))
 }

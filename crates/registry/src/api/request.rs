@@ -116,7 +116,10 @@ impl<'a> Request<'a> {
         let refusal = || {
             Reply::error(
                 40301,
-                format_args!("This needs the permission {operation} on {}", resource()),
+                format_args!(
+                    "This request requires the {operation} permission on {}",
+                    resource()
+                ),
             )
         };
         self.may(operation, scope).then_some(()).ok_or_else(refusal)
@@ -189,7 +192,7 @@ pub(super) fn parse_version(text: &str) -> Routed<Option<i32>> {
         _ => Err(Reply::error(
             42202,
             format_args!(
-                "'{text}' is no version: a version is a number from 1 to 2^31-1, or \"latest\""
+                "'{text}' is not a valid version: use a number from 1 to 2^31-1, or \"latest\""
             ),
         )),
     }
@@ -235,7 +238,7 @@ pub(super) fn no_subject(subject: &str) -> Reply {
 pub(super) fn invalid_subject() -> Reply {
     Reply::error(
         42208,
-        "A subject has 1 to 1000 bytes, one context at most, and no control characters",
+        "A subject must have 1 to 1000 bytes, at most one context, and no control characters",
     )
 }
 
@@ -246,6 +249,6 @@ pub(super) fn invalid_schema(reason: impl Display) -> Reply {
 pub(super) fn too_large() -> Reply {
     Reply::error(
         42209,
-        "The schema is too large: as a record it has to stay below 1,000,000 bytes",
+        "The schema is too large: its record must be smaller than 1,000,000 bytes",
     )
 }

@@ -65,7 +65,7 @@ pub(super) fn schemas(request: &Request<'_>) -> Routed {
         size_bytes += version.size_bytes();
         if size_bytes > LISTED_BYTES_MAX {
             let message = format_args!(
-                "Only {} of these schemas fit into one answer: use offset and limit",
+                "Only {} of these schemas fit into one response: use offset and limit",
                 shown.len()
             );
             return Err(Reply::error(422, message));
