@@ -17,7 +17,7 @@ pub enum Error {
     #[error("{0}")]
     Invalid(String),
     /// The budget ran out before there was an answer.
-    #[error("checking it takes too much work")]
+    #[error("it is too complex to validate")]
     TooCostly,
 }
 
@@ -31,7 +31,7 @@ impl Error {
     }
 
     pub(crate) fn not_json(reason: impl Display) -> Self {
-        Self::invalid(format_args!("it is no JSON: {reason}"))
+        Self::invalid(format_args!("it is not valid JSON: {reason}"))
     }
 
     /// Names the field or element in which the error is. Outer ones are added last, and left out of a long message.

@@ -290,7 +290,7 @@ fn malformed_xml_is_refused_even_where_the_schema_allows_anything() {
     ] {
         let error = check(&schema, format!("<r><a>{content}</a></r>")).expect_err(content);
         assert!(
-            error.to_string().contains("it is no XML"),
+            error.to_string().contains("it is not valid XML"),
             "{content}: {error}"
         );
     }
@@ -323,7 +323,7 @@ fn no_part_of_a_record_escapes_its_check() {
     );
     assert_eq!(
         check(&schema, b"\0\x08\x01\x10\x01"),
-        Err(Error::invalid("b: it has another type"))
+        Err(Error::invalid("b: it has the wrong type"))
     );
     assert_eq!(
         check(&schema, b"\0\x08\x01\x1b\x08\x01\x1c"),

@@ -130,7 +130,7 @@ impl<'d> Parser<'d> {
             Value::String(name) => self.by_name(name, space),
             Value::Array(branches) => self.union(branches, space),
             Value::Object(object) => self.object(object, space),
-            _ => Err(Error::invalid("a type is a name, a list or an object")),
+            _ => Err(Error::invalid("a type must be a name, a list or an object")),
         };
         self.depth -= levels;
         found
@@ -150,7 +150,7 @@ impl<'d> Parser<'d> {
             .or_else(|| self.definitions.get(name));
         let Some(&(object, around)) = later else {
             let name = shown(name);
-            return Err(Error::invalid(format_args!("{name} is no defined type")));
+            return Err(Error::invalid(format_args!("{name} is not a defined type")));
         };
         // `named` takes the next id.
         self.moved.insert(object, self.known.types.len());
@@ -167,10 +167,14 @@ impl<'d> Parser<'d> {
             let (id, form) = self.any(branch, space)?;
             let name = self.known.types[id].name();
             if matches!(self.known.types[id], Type::Union(_)) {
-                return Err(Error::invalid("a union has a union as a branch"));
+                return Err(Error::invalid(
+                    "a union cannot directly contain another union",
+                ));
             }
             if !seen.insert(name.to_owned()) {
-                return Err(Error::invalid(format_args!("a union has {name} twice")));
+                return Err(Error::invalid(format_args!(
+                    "a union contains {name} twice"
+                )));
             }
             ids.push(id);
             forms.push(form);
@@ -253,7 +257,7 @@ impl<'d> Parser<'d> {
             "fixed" => {
                 let size = self.json.write(member(object, "size")?).parse().ok();
                 form.extend(copied(object, "size"));
-                let size = size.ok_or_else(|| Error::invalid("size is a number of bytes"))?;
+                let size = size.ok_or_else(|| Error::invalid("size must be a number of bytes"))?;
                 Ok(Type::Fixed(named, size))
             }
             _ => {
@@ -269,14 +273,14 @@ impl<'d> Parser<'d> {
     }
 
     fn fields(&mut self, record: &Object, space: &str) -> Result<(Vec<Field>, Vec<Value>)> {
-        let no_list = || Error::invalid("fields is a list of objects");
+        let no_list = || Error::invalid("fields must be a list of objects");
         let (mut fields, mut forms, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for field in member(record, "fields")?.as_array().ok_or_else(no_list)? {
             let object = field.as_object().ok_or_else(no_list)?;
             let name = text(object, "name")?;
             check_name(name)?;
             if !seen.insert(name) {
-                return Err(Error::invalid("the field is there twice").within(name));
+                return Err(Error::invalid("the field is defined twice").within(name));
             }
             let read = member(object, "type").and_then(|of| self.any(of, space));
             let (of, of_form) = read.map_err(|it| it.within(name))?;
@@ -355,12 +359,12 @@ fn symbols(object: &Object) -> Result<Symbols> {
     for (index, name) in names.iter().enumerate() {
         check_name(name)?;
         if indexes.insert(name.clone(), index).is_some() {
-            return Err(Error::invalid("the symbol is there twice").within(name));
+            return Err(Error::invalid("the symbol is defined twice").within(name));
         }
     }
     let default = object.get("default").and_then(Value::as_str);
     if default.is_some_and(|it| !indexes.contains_key(it)) {
-        return Err(Error::invalid("the default is none of the symbols"));
+        return Err(Error::invalid("the default is not one of the symbols"));
     }
     Ok(Symbols {
         names,
@@ -404,11 +408,11 @@ fn member<'o>(object: &'o Object, key: &str) -> Result<&'o Value> {
 }
 
 fn text<'o>(object: &'o Object, key: &str) -> Result<&'o str> {
-    let no_text = || Error::invalid(format_args!("\"{key}\" is no string"));
+    let no_text = || Error::invalid(format_args!("\"{key}\" is not a string"));
     member(object, key)?.as_str().ok_or_else(no_text)
 }
 
 fn texts(object: &Object, key: &str) -> Result<Vec<String>> {
     let list = serde_json::from_value(member(object, key)?.clone());
-    list.map_err(|_other| Error::invalid(format_args!("\"{key}\" is no list of strings")))
+    list.map_err(|_other| Error::invalid(format_args!("\"{key}\" is not a list of strings")))
 }

@@ -98,11 +98,11 @@ impl<'a> Reader<'a> {
             Primitive::Null => self.emit(|json| json.push(b"null")),
             Primitive::Boolean => match self.array()? {
                 [byte @ (0 | 1)] => self.emit(|json| json.push_text(byte == 1)),
-                _ => Err(Error::invalid("a boolean is 0 or 1")),
+                _ => Err(Error::invalid("a boolean must be 0 or 1")),
             },
             Primitive::Int => {
                 let number = i32::try_from(self.long()?);
-                let number = number.map_err(|_large| Error::invalid("an int has 32 bits"))?;
+                let number = number.map_err(|_large| Error::invalid("an int exceeds 32 bits"))?;
                 self.emit(|json| json.push_text(number))
             }
             Primitive::Long => {
@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
     fn text(&mut self) -> Result<&'a str> {
         let bytes = self.bytes()?;
         self.budget.spend(bytes.len() / 256)?;
-        str::from_utf8(bytes).map_err(|_other| Error::invalid("a string is no UTF-8"))
+        str::from_utf8(bytes).map_err(|_other| Error::invalid("a string is not valid UTF-8"))
     }
 
     fn bytes(&mut self) -> Result<&'a [u8]> {

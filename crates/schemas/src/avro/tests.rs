@@ -48,7 +48,7 @@ fn mistakes_are_named_with_their_place() {
     for (text, words) in [
         (
             r#"{"type":"record","name":"R","fields":[{"name":"a","type":"strng"}]}"#,
-            "R: a: strng is no defined type",
+            "R: a: strng is not a defined type",
         ),
         (
             r#"{"type":"record","name":"1R","fields":[]}"#,
@@ -57,7 +57,7 @@ fn mistakes_are_named_with_their_place() {
         (r#"["int","int"]"#, "int twice"),
         (
             r#"{"type":"enum","name":"E","symbols":["A"],"default":"B"}"#,
-            "none of the symbols",
+            "not one of the symbols",
         ),
         (
             &("[".repeat(100_000) + &"]".repeat(100_000)),

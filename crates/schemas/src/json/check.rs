@@ -222,7 +222,7 @@ impl Checker<'_> {
             self.push_identity(value, &mut identity)?;
             require(
                 values.contains_key(&identity),
-                "it is none of the allowed values",
+                "it is not one of the allowed values",
             )?;
         }
         match value {
@@ -281,7 +281,7 @@ impl Checker<'_> {
             }
         }
         if rule.has_unique_items {
-            require(self.are_distinct(array)?, "it has an item twice")?;
+            require(self.are_distinct(array)?, "it has duplicate items")?;
         }
         let is_allowed = rule
             .contains
@@ -394,7 +394,7 @@ fn check_number(rule: &Keywords, number: &Number) -> Checked {
     require(keeps(&rule.minimum, Ordering::Greater), "it is too small")?;
     require(keeps(&rule.maximum, Ordering::Less), "it is too large")?;
     let is_fitting = (rule.multiple_of.as_ref()).is_none_or(|of| is_multiple(number, of));
-    require(is_fitting, "it is no multiple of \"multipleOf\"")
+    require(is_fitting, "it is not a multiple of \"multipleOf\"")
 }
 
 fn type_of_number(number: &Number) -> u8 {

@@ -92,8 +92,10 @@ impl Comparison<'_, '_> {
             }
             (Rule::Not(read), Rule::Not(written)) => {
                 if !self.holds_in_reverse(*read, *written)? {
-                    self.findings
-                        .add("NOT_TYPE_EXTENDED", "the reader forbids more");
+                    self.findings.add(
+                        "NOT_TYPE_EXTENDED",
+                        "the reader's \"not\" excludes more values than the writer's",
+                    );
                 }
                 Ok(())
             }
@@ -310,7 +312,7 @@ impl Comparison<'_, '_> {
         self.counts(kinds, "items", read.item_count, written.item_count);
         if read.has_unique_items && !written.has_unique_items {
             self.findings
-                .add("UNIQUE_ITEMS_ADDED", "the writer allows an item twice");
+                .add("UNIQUE_ITEMS_ADDED", "the writer allows duplicate items");
         }
         for index in 0..read.prefix_items.len().max(written.prefix_items.len()) {
             let item = |rule: &Keywords| rule.prefix_items.get(index).copied().or(rule.items);
@@ -420,7 +422,7 @@ impl Comparison<'_, '_> {
         let (new, old) = (read.additional_properties, written.additional_properties);
         self.below("additionalProperties", new, old)?;
         if new == Some(NOTHING) && !self.findings.has_passed(mark) {
-            let description = "the writer allows further properties, and the reader does not";
+            let description = "the writer allows additional properties, and the reader does not";
             self.findings
                 .add("ADDITIONAL_PROPERTIES_REMOVED", description);
         }

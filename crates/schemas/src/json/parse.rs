@@ -75,7 +75,7 @@ impl<'v> Parser<'v> {
             Value::Bool(true) => return Ok(ANYTHING),
             Value::Bool(false) => return Ok(NOTHING),
             Value::Object(object) => object,
-            _ => return Err(Error::invalid("a schema is an object, true or false")),
+            _ => return Err(Error::invalid("a schema must be an object, true or false")),
         };
         if let Some(id) = self.ids.get(&std::ptr::from_ref(value)) {
             return Ok(*id);
@@ -265,7 +265,7 @@ fn typed<'v, T>(
     expected: &str,
     read: impl FnOnce(&'v Value) -> Option<T>,
 ) -> Result<Option<T>> {
-    let wrong = || Error::invalid(format_args!("\"{key}\" has to be {expected}"));
+    let wrong = || Error::invalid(format_args!("\"{key}\" must be {expected}"));
     let value = object.get(key).map(|it| read(it).ok_or_else(wrong));
     value.transpose()
 }
@@ -316,7 +316,14 @@ fn bounds(object: &Object, inclusive: &str, exclusive: &str) -> Result<Vec<Bound
 fn counts(object: &Object, of: &str, default_min: usize) -> Result<Counts> {
     // 2.0 is a count, too.
     let count = |value: &Value| identity(value).parse::<usize>().ok();
-    let read = |end| typed(object, &format!("{end}{of}"), "a count", count);
+    let read = |end| {
+        typed(
+            object,
+            &format!("{end}{of}"),
+            "a non-negative integer",
+            count,
+        )
+    };
     Ok(Counts {
         min: read("min")?.unwrap_or(default_min),
         max: read("max")?.unwrap_or(usize::MAX),

@@ -124,7 +124,7 @@ impl Comparison<'_, '_> {
                 .partition(|it| read.get_field(it.number()).is_some());
             if let Some(lost) = lost.first().filter(|_| !kept.is_empty()) {
                 let description =
-                    "the reader lacks this field of a oneof, and would take the oneof for unset";
+                    "the reader lacks this field of a oneof, and would treat the oneof as unset";
                 self.findings
                     .add_at(lost.name(), "ONEOF_FIELD_REMOVED", description);
             }

@@ -164,6 +164,6 @@ pub(super) fn is_packed_run(field: &MessageField, kind: &Kind, wire: WireType) -
     if is_run || wire == own {
         Ok(is_run)
     } else {
-        Err(Error::invalid("it has another type"))
+        Err(Error::invalid("it has the wrong type"))
     }
 }

@@ -153,7 +153,7 @@ pub(super) fn check_descriptor(file: &FileDescriptorProto, is_compiled: bool) ->
         .iter()
         .any(|it| !usize::try_from(*it).is_ok_and(|it| it < file.dependency.len()))
     {
-        return Err(Error::invalid("a public import is none of its imports"));
+        return Err(Error::invalid("a public import is not one of its imports"));
     }
     let mut tree = DynamicMessage::new(file.descriptor());
     tree.transcode_from(file).map_err(Error::invalid)?;
@@ -207,5 +207,5 @@ fn check_map_entry(message: &DynamicMessage) -> Result<()> {
     let is_entry = numbers.eq([Some(1), Some(2)]);
     is_entry
         .then_some(())
-        .ok_or_else(|| Error::invalid("the entry of a map has the fields 1 and 2"))
+        .ok_or_else(|| Error::invalid("a map entry must have the fields 1 and 2"))
 }

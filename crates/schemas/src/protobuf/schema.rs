@@ -59,7 +59,8 @@ impl Schema {
         payload: Payload<'p>,
         budget: &mut Budget,
     ) -> Result<(MessageDescriptor, &'p [u8])> {
-        let no_message = || Error::invalid("its message indexes name no message of the schema");
+        let no_message =
+            || Error::invalid("its message indexes do not identify a message of the schema");
         let (message, bytes) = self.message(payload).ok_or_else(no_message)?;
         walk::check(&message, bytes, budget)?;
         Ok((message, bytes))

@@ -266,7 +266,7 @@ impl<'a> Printer<'a> {
                     None => json.push_text(low.cast_signed()),
                 }
             }
-            Kind::Message(_) => Err(Error::invalid("it has another type")),
+            Kind::Message(_) => Err(Error::invalid("it has the wrong type")),
         }
     }
 
@@ -340,5 +340,5 @@ fn numbered(all: &[Occurrence], number: u32) -> &[Occurrence] {
 }
 
 fn utf8(bytes: &[u8]) -> Result<&str> {
-    str::from_utf8(bytes).map_err(|_other| Error::invalid("it is no UTF-8"))
+    str::from_utf8(bytes).map_err(|_other| Error::invalid("it is not valid UTF-8"))
 }

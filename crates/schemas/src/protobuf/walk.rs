@@ -84,7 +84,7 @@ impl Walk<'_> {
             Kind::Message(message) => self.message(&message, &mut bytes, None, depth + 1)?,
             Kind::String => {
                 self.budget.spend(bytes.len() / 256)?;
-                str::from_utf8(bytes).map_err(|_other| Error::invalid("it is no UTF-8"))?;
+                str::from_utf8(bytes).map_err(|_other| Error::invalid("it is not valid UTF-8"))?;
             }
             _ => {}
         }

@@ -177,7 +177,7 @@ impl<'a> Checker<'a> {
                 XmlEvent::Text(part) if is_simple && text.is_empty() => text = part,
                 XmlEvent::Text(part) if is_simple => text.to_mut().push_str(&part),
                 XmlEvent::Text(part) if complex.is_mixed || part.trim_ascii().is_empty() => {}
-                XmlEvent::Text(_) => return Err(Error::invalid("it may have no text")),
+                XmlEvent::Text(_) => return Err(Error::invalid("it must not contain text")),
                 XmlEvent::Start(child) => {
                     let checked = self.child(&child, &mut positions, &mut held_bytes);
                     checked.map_err(|error| error.within(child.local))?;

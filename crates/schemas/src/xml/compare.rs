@@ -142,13 +142,13 @@ impl Comparison<'_, '_> {
             (Some(read), None) if read.refuses("", self.findings.budget)?.is_some() => {
                 self.findings.add(
                     "TYPE_CHANGED",
-                    "the reader requires a text, and the writer has none",
+                    "the reader requires text content, and the writer has none",
                 );
             }
             (None, old) if !read.is_mixed && (old.is_some() || written.is_mixed) => {
                 self.findings.add(
                     "TYPE_CHANGED",
-                    "the writer has a text, and the reader allows none",
+                    "the writer has text content, and the reader allows none",
                 );
             }
             _ => {}

@@ -12,7 +12,8 @@ pub(super) const ATTRIBUTES_MAX: usize = 256;
 
 pub(super) fn read(text: &str) -> Result<Document<'_>> {
     check_size(text)?;
-    Document::parse(text).map_err(|error| Error::invalid(format_args!("it is no XML: {error}")))
+    Document::parse(text)
+        .map_err(|error| Error::invalid(format_args!("it is not valid XML: {error}")))
 }
 
 /// Refuses too many levels or attributes. A text that is not well-formed passes, and is refused by the parser.

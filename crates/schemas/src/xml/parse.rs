@@ -398,9 +398,8 @@ impl<'a> Parser<'a> {
             Some(text) if text.len() > 9 && text.bytes().all(|it| it.is_ascii_digit()) => {
                 Ok(u32::MAX)
             }
-            Some(text) => {
-                (text.parse()).map_err(|_other| Error::invalid("it is no count").within(key))
-            }
+            Some(text) => (text.parse())
+                .map_err(|_other| Error::invalid("it is not a non-negative integer").within(key)),
         };
         let (min, max) = (count("minOccurs")?, count("maxOccurs")?);
         if min > max {
@@ -514,7 +513,7 @@ impl<'a> Parser<'a> {
     fn nested<T>(&mut self, build: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.depth >= NESTING_MAX {
             return Err(Error::invalid(
-                "a definition is made of itself, or nested too deeply",
+                "a definition is circular, or nested too deeply",
             ));
         }
         self.depth += 1;

@@ -72,7 +72,7 @@ pub(super) fn restrict<'a, 'i: 'a>(
         let value = || value.ok_or_else(|| Error::invalid("it has no value").within(name));
         let count = || {
             (value()?.trim().parse())
-                .map_err(|_other| Error::invalid("it is no count").within(name))
+                .map_err(|_other| Error::invalid("it is not a non-negative integer").within(name))
         };
         let mut limit = || match unlimited.refuses(value()?, budget)? {
             None if value()?.len() > 100 => Err(Error::invalid("it is too long").within(name)),

@@ -307,5 +307,5 @@ fn with_line_feeds(text: &str) -> Cow<'_, str> {
 }
 
 fn malformed(reason: impl Display) -> Error {
-    Error::invalid(format_args!("it is no XML: {reason}"))
+    Error::invalid(format_args!("it is not valid XML: {reason}"))
 }

@@ -184,7 +184,7 @@ impl Simple {
         let text = self.spaced(text);
         let length = match &self.variety {
             Variety::Atomic(lexical) if !lexical.allows(&text) => {
-                return Ok(Some(format!("it is no {}", lexical.name())));
+                return Ok(Some(format!("it is not a valid {}", lexical.name())));
             }
             Variety::Atomic(lexical) => length_of(*lexical, &text),
             Variety::List(item) => {
@@ -199,7 +199,7 @@ impl Simple {
                 if !any(members.iter(), |it| {
                     Ok(it.refuses(&text, budget)?.is_none())
                 })? {
-                    return Ok(Some("it is of no type of the union".to_owned()));
+                    return Ok(Some("it matches no member type of the union".to_owned()));
                 }
                 self.min_length
             }
@@ -219,7 +219,7 @@ impl Simple {
         if !(self.min_length..=self.max_length).contains(&length) {
             Some("it is too short or too long")
         } else if (self.values.as_ref()).is_some_and(|it| !it.contains(&self.identity(text))) {
-            Some("it is none of the allowed values")
+            Some("it is not one of the allowed values")
         } else if !self.is_within(value, &self.minimum, Ordering::Greater) {
             Some("it is too small")
         } else if !self.is_within(value, &self.maximum, Ordering::Less) {

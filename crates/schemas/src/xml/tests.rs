@@ -127,7 +127,7 @@ fn entities_circles_and_deep_documents_are_refused() {
         "<attributeGroup name='g'><attributeGroup ref='t:g'/></attributeGroup>",
     ] {
         assert!(
-            refusal(Xml, &schema(circle)).contains("made of itself"),
+            refusal(Xml, &schema(circle)).contains("is circular"),
             "{circle}"
         );
     }
