@@ -129,7 +129,11 @@ pub fn encode_request<R: Request>(
     header: &RequestHeader,
     request: &R,
 ) -> Result<Segments, EncodeError> {
-    debug_assert_eq!(header.api_key, R::KEY, "the header is of another request");
+    debug_assert_eq!(
+        header.api_key,
+        R::KEY,
+        "the header belongs to a different request"
+    );
     let client_id_len = header.client_id.as_ref().map_or(0, |id| id.len());
     let capacity = 4 + 8 + 2 + client_id_len + 1 + request.encoded_len();
     let mut w = Writer::with_capacity(capacity);

@@ -7,7 +7,7 @@ use super::compression::Compression;
 pub enum BatchError {
     /// The batch is not complete. That is normal at the end of a fetch response, because brokers may cut the last
     /// batch.
-    #[error("batch needs {needed} bytes, {available} are there")]
+    #[error("batch needs {needed} bytes, but only {available} are available")]
     Incomplete {
         /// Bytes that the batch needs, as far as known.
         needed: usize,

@@ -139,10 +139,13 @@ fn unwrap(
             other => other,
         })?;
         if inner.magic != wrapper.magic || inner.compression()? != Compression::None {
-            return Err(fault(index, "has another format than its wrapper allows"));
+            return Err(fault(
+                index,
+                "has a magic value that its wrapper does not allow",
+            ));
         }
         if inner.offset < 0 || span.is_some_and(|(_, last)| inner.offset <= last) {
-            return Err(fault(index, "offsets do not grow"));
+            return Err(fault(index, "offsets do not increase"));
         }
         let first = span.map_or(inner.offset, |(first, _)| first);
         let delta = i32::try_from(inner.offset - first);
@@ -159,7 +162,12 @@ fn unwrap(
     let base_offset = match (wrapper.magic, wrapper.offset) {
         (0, _) | (_, 0) => first,
         (_, offset) if offset >= last => offset - (last - first),
-        _ => return Err(fault(0, "a wrapper's offset is below those in it")),
+        _ => {
+            return Err(fault(
+                0,
+                "a wrapper's offset is lower than its inner offsets",
+            ));
+        }
     };
     builder.set_base_offset(base_offset);
     Ok(())

@@ -60,7 +60,7 @@ fn read_unsigned<R: BufRead + ?Sized>(from: &mut R, bytes_max: u32) -> Result<u6
             return Ok(value);
         }
     }
-    Err(Fault::Record("a number does not end"))
+    Err(Fault::Record("a varint is not terminated"))
 }
 
 #[cfg(test)]

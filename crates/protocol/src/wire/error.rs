@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The input ends within a value.
-    #[error("{wanted} bytes wanted at byte {position}, {remaining} left")]
+    #[error("expected {wanted} bytes at byte {position}, but only {remaining} remain")]
     UnexpectedEnd {
         /// Position at which the value starts.
         position: usize,
@@ -14,7 +14,7 @@ pub enum DecodeError {
         remaining: usize,
     },
     /// A length or count below −1.
-    #[error("length {length} before byte {position}")]
+    #[error("invalid length {length} before byte {position}")]
     NegativeLength {
         /// Position after the length.
         position: usize,

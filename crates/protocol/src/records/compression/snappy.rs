@@ -76,7 +76,7 @@ impl<'a> Reader<'a> {
             return Err(LimitExceeded(self.limit_bytes).into());
         }
         if len > compressed.len().saturating_mul(EXPANSION_MAX) {
-            return Err(invalid("a block claims more than it can hold"));
+            return Err(invalid("a block declares an impossible uncompressed size"));
         }
         self.left_bytes -= len;
         self.position = 0;
@@ -102,11 +102,11 @@ impl Read for Reader<'_> {
 fn take_block<'a>(input: &mut &'a [u8]) -> io::Result<&'a [u8]> {
     let (len, rest) = input
         .split_first_chunk()
-        .ok_or_else(|| invalid("a block length is cut off"))?;
+        .ok_or_else(|| invalid("a block length is truncated"))?;
     let len = usize::try_from(u32::from_be_bytes(*len)).map_err(io::Error::other)?;
     let (block, rest) = rest
         .split_at_checked(len)
-        .ok_or_else(|| invalid("a block is cut off"))?;
+        .ok_or_else(|| invalid("a block is truncated"))?;
     *input = rest;
     Ok(block)
 }

@@ -99,7 +99,10 @@ fn a_snappy_block_with_a_wrong_length_gets_no_memory() {
     // A length of 600,000 in a varint, then one literal byte.
     let too_long = Bytes::from_static(&[0xc0, 0xcf, 0x24, 0x00, b'x']);
     let error = decompress(Compression::Snappy, &too_long, LIMIT).unwrap_err();
-    assert!(error.to_string().contains("claims more"), "{error}");
+    assert!(
+        error.to_string().contains("impossible uncompressed size"),
+        "{error}"
+    );
 }
 
 #[test]

@@ -20,10 +20,12 @@ pub struct RecordError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Invalid {
     /// There is no batch, or it is not complete (`INVALID_RECORD`).
-    #[error("a produce request must have one record batch per partition, this has no whole one")]
+    #[error(
+        "a produce request must have one record batch per partition, but has no complete batch"
+    )]
     NoBatch,
     /// There is more than one batch (`INVALID_RECORD`).
-    #[error("a produce request must have one record batch per partition, this has more")]
+    #[error("a produce request must have one record batch per partition, but has more than one")]
     MoreThanOneBatch,
     /// The batch has format v0 or v1 (`INVALID_RECORD`).
     #[error("record batches of magic {magic} cannot be produced, only of magic 2")]
@@ -35,7 +37,9 @@ pub enum Invalid {
     #[error("the record batch is corrupt: {0}")]
     Corrupt(#[source] BatchError),
     /// The batch is larger than the topic allows (`MESSAGE_TOO_LARGE`).
-    #[error("the record batch has {size_bytes} bytes, the topic allows {max_bytes}")]
+    #[error(
+        "the record batch has {size_bytes} bytes, the topic allows {max_bytes} (max.message.bytes)"
+    )]
     TooLarge {
         /// Size of the batch, compressed, including the header.
         size_bytes: usize,
@@ -43,7 +47,10 @@ pub enum Invalid {
         max_bytes: usize,
     },
     /// The batch is larger than a segment (`RECORD_LIST_TOO_LARGE`).
-    #[error("the record batch has {size_bytes} bytes, a segment {segment_bytes}")]
+    #[error(
+        "the record batch has {size_bytes} bytes, but the segment size is {segment_bytes} \
+         (segment.bytes)"
+    )]
     LargerThanSegment {
         /// Size of the batch, compressed, including the header.
         size_bytes: usize,
@@ -54,7 +61,7 @@ pub enum Invalid {
     #[error("zstd needs produce requests of version 7 or later")]
     ZstdNotAllowed,
     /// Only the leader assigns offsets (`INVALID_RECORD`).
-    #[error("the base offset of a produced batch must be 0, this is {base_offset}")]
+    #[error("the base offset of a produced batch must be 0, but is {base_offset}")]
     BaseOffset {
         /// The header's base offset.
         base_offset: Offset,
