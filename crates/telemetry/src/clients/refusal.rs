@@ -4,16 +4,16 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The interval is not over.
-    #[error("the request comes before the next push interval")]
+    #[error("the request arrived before the next push interval")]
     TooEarly,
     /// The broker knows as many clients as it can.
-    #[error("the broker has no room for the metrics of another client")]
+    #[error("the broker has reached its limit of clients that push metrics")]
     Crowded,
     /// The id is one that Kafka reserves.
     #[error("the client instance id is reserved")]
     ReservedId,
     /// The client has said that it ends.
-    #[error("the client has sent its last push")]
+    #[error("the client has already sent a terminating push")]
     Terminated,
     /// The terms have changed.
     #[error("the subscription id is not the current one")]
