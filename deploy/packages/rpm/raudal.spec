@@ -49,7 +49,7 @@ getent passwd raudal >/dev/null || useradd --system --gid raudal --home-dir /var
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
   if [ $1 -gt 1 ] && systemctl --quiet is-active raudal.service; then
-    echo "raudal: the server that runs is still the former version, until 'systemctl restart raudal' or 'kcli cluster roll'"
+    echo "raudal: the running server is still the previous version; restart it with 'systemctl restart raudal' or 'kcli cluster roll'"
   fi
 fi
 

@@ -79,7 +79,7 @@ install_package() {
   sha256=$(attribute package-sha256)
   [ "$(cat "$installed" 2>/dev/null)" != "$sha256" ] || return 0
   if is_running; then
-    say "there is another package; kcli cluster roll --upgrade 'sudo raudal-setup' installs it node by node"
+    say "a different package is available; kcli cluster roll --upgrade 'sudo raudal-setup' installs it node by node"
     return
   fi
   folder=$(mktemp -d)
@@ -150,7 +150,7 @@ stage_secret() {
   [ "$name" != none ] || return 0
   until answer=$(google "https://secretmanager.googleapis.com/v1/$name/versions/latest:access"); do
     [ ! -e "$secret/node.pem" ] || return 0
-    say "$name has no version that this machine may read: trying again in 10 s"
+    say "secret $name has no version that this machine can read; retrying in 10 s"
     sleep 10
   done
   sed -n 's/.*"data" *: *"\([^"]*\)".*/\1/p' <<<"$answer" | base64 --decode |
@@ -218,16 +218,16 @@ status=$?
 set -e
 if [ "$status" != 0 ]; then
   if ! is_configured || ! has_data; then exit "$status"; fi
-  say "the update has failed; the server runs with what is installed"
+  say "the update failed; the server keeps running with the installed version"
 fi
 
 if ! start_server; then
   [ -e "$former_config" ] || exit 1
-  say "the server does not start with the new configuration; restoring the former one"
+  say "the server does not start with the new configuration; restoring the previous configuration"
   mv "$former_config" "$config"
   status=1
   start_server
 fi
 record_founding
-say "node $(sed -n 's/^node.id=//p' "$config") runs"
+say "node $(sed -n 's/^node.id=//p' "$config") is running"
 exit "$status"

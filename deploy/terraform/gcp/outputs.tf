@@ -7,22 +7,22 @@ locals {
 }
 
 output "bootstrap_servers" {
-  description = "The brokers, for clients inside the network"
+  description = "The bootstrap servers for clients inside the network"
   value       = local.inside
 }
 
 output "outside_bootstrap_servers" {
-  description = "The brokers, for clients of outside_ranges"
+  description = "The bootstrap servers for clients in outside_ranges"
   value       = local.outside
 }
 
 output "hosts" {
-  description = "The names of the machines inside the network, by node id"
+  description = "The internal host names of the machines, by node ID"
   value       = local.hosts
 }
 
 output "commands" {
-  description = "What to run next, ready to paste"
+  description = "The commands to run next"
   value = join("\n", concat(
     local.is_outside ? [] : ["# On a machine of the network that has kcli and gcloud:"],
     var.logins ? [

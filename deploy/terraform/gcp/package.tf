@@ -32,7 +32,7 @@ resource "google_storage_bucket_object" "package" {
   lifecycle {
     precondition {
       condition     = can(filesha256(var.package))
-      error_message = "The package ${var.package} is no file that can be read."
+      error_message = "The package ${var.package} is not a readable file."
     }
   }
 }

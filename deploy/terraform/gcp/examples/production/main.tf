@@ -6,7 +6,7 @@ variable "project" {
 }
 
 variable "package" {
-  description = "Raudal's .deb: a file here"
+  description = "Raudal's .deb: a local file"
   type        = string
 }
 
@@ -16,12 +16,12 @@ variable "subnetwork_name" {
 }
 
 variable "client_ranges" {
-  description = "From where clients connect, as in [\"10.20.0.0/16\"]"
+  description = "The address ranges from which clients connect, such as [\"10.20.0.0/16\"]"
   type        = list(string)
 }
 
 variable "region" {
-  description = "One with zones a, b and c, as all but europe-west1 and us-east1"
+  description = "A region with zones a, b and c, which excludes europe-west1 and us-east1"
   type        = string
   default     = "europe-southwest1"
 }

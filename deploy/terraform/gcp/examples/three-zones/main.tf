@@ -5,7 +5,7 @@ variable "project" {
 }
 
 variable "package" {
-  description = "Raudal's .deb: a file here"
+  description = "Raudal's .deb: a local file"
   type        = string
 }
 
@@ -15,7 +15,7 @@ variable "my_address" {
 }
 
 variable "region" {
-  description = "One with zones a, b and c, as all but europe-west1 and us-east1"
+  description = "A region with zones a, b and c, which excludes europe-west1 and us-east1"
   type        = string
   default     = "europe-southwest1"
 }
