@@ -61,7 +61,7 @@ fn values_come_from_variables_and_files_that_the_file_names() {
         said.contains("log.dirs=${file:secrets:where}/${env:PLACE}: "),
         "{said}"
     );
-    assert!(said.contains("no variable PLACE"), "{said}");
+    assert!(said.contains("variable PLACE is not set"), "{said}");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn a_container_is_configured_as_kafkas_own_image_is() {
     assert_eq!(server.started["cluster_id"], "my-cluster");
     for (what, count) in [
         ("does not need ZooKeeper", 1),
-        ("follows from KAFKA_ADV", 1),
+        ("derived from KAFKA_ADV", 1),
         ("KAFKA_", 2),
     ] {
         let said = server.log.iter().filter(|line| line.contains(what));
