@@ -4,9 +4,9 @@
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId, Uuid};
 
 use crate::Error;
-use crate::client::uuid_to_wire;
 use crate::invalid::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
+use crate::wire_uuid::uuid_to_wire;
 use wire::partition_answer::Answer;
 use wire::partition_refusal::Reason;
 

@@ -3,9 +3,9 @@
 use types::{BrokerEpoch, DirectoryId, NodeId, PartitionIndex, TopicId, Uuid};
 
 use crate::Error;
-use crate::client::uuid_to_wire;
 use crate::invalid::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
+use crate::wire_uuid::uuid_to_wire;
 use wire::assign_directories_response::Result as Outcome;
 
 /// The largest number of assignments in one request.

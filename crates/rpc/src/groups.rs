@@ -11,12 +11,12 @@ use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 use types::{PartitionIndex, TopicId, Uuid};
 
-use crate::client::uuid_to_wire;
 use crate::proto::groups::v1 as wire;
 use crate::proto::groups::v1::groups_client::GroupsClient;
 use crate::proto::groups::v1::groups_server::{Groups, GroupsServer};
 use crate::replication::Token;
 use crate::transport::{Connector, TransportConfig};
+use crate::wire_uuid::uuid_to_wire;
 
 /// A message is sent when its records have at least this many bytes (1 MiB). Its last record may exceed that.
 const MESSAGE_BYTES: usize = 1 << 20;

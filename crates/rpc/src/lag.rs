@@ -8,13 +8,13 @@ use bytes::Bytes;
 use tonic::{Request, Response, Status};
 use types::{Offset, PartitionIndex, TopicId, Uuid};
 
-use crate::client::uuid_to_wire;
 use crate::proto::lag::v1 as wire;
 pub use crate::proto::lag::v1::End;
 use crate::proto::lag::v1::lag_client::LagClient;
 use crate::proto::lag::v1::lag_server::{Lag, LagServer};
 use crate::replication::Token;
 use crate::transport::{Connector, TransportConfig};
+use crate::wire_uuid::uuid_to_wire;
 
 /// Positions in one request. More are asked for in several.
 const POSITIONS_MAX: usize = 20_000;

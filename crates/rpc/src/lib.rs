@@ -35,6 +35,7 @@ pub mod status;
 pub mod tell_logs;
 mod token;
 pub mod transport;
+mod wire_uuid;
 
 pub use alter_partitions::{
     IsrMember, PartitionAnswer, PartitionRefusal, PartitionState, PartitionUpdate,

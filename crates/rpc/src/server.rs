@@ -11,11 +11,12 @@ use crate::alter_partitions::{self, PartitionAnswer, Proposals};
 use crate::assign_directories::{self, DirectoryAnswer, DirectoryAssignment};
 use crate::client::{
     ForwardRequest, HeartbeatAnswer, HeartbeatState, ImageHash, QuorumDescription, Registration,
-    ReplicaProgress, uuid_to_wire,
+    ReplicaProgress,
 };
 use crate::invalid::invalid;
 use crate::proto::control::v1 as wire;
 use crate::tell_logs::{self, BrokerLogReport};
+use crate::wire_uuid::uuid_to_wire;
 
 pub use crate::invalid::InvalidRequest;
 

@@ -4,10 +4,10 @@ use metadata::derive::Loss;
 use metadata::recovery::{LogPosition, LogReport, RecoveryState};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
 
-use crate::client::uuid_to_wire;
 use crate::invalid::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::proto::control::v1::recovery_state::Loss as WireLoss;
+use crate::wire_uuid::uuid_to_wire;
 
 /// The largest number of partitions in one request.
 pub const LOGS_MAX: usize = 10_000;

@@ -7,8 +7,8 @@ use super::values::{
     BatchSummary, ChunkDigest, DataLossReport, MissingRecords, PartitionId, Range, Refusal,
     Replica, ReplicaState,
 };
-use crate::client::uuid_to_wire;
 use crate::proto::audit::v1 as wire;
+use crate::wire_uuid::uuid_to_wire;
 use wire::replica::State;
 
 /// The largest number of partitions in a request for positions.

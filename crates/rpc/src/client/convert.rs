@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use metadata::v1::SupportedFeature;
 use metadata::{Listener, SupportedLevels};
-use types::{DirectoryId, NodeId, Uuid};
+use types::{DirectoryId, NodeId};
 
 use super::values::{
     ForwardRequest, HeartbeatAnswer, QuorumDescription, Registration, ReplicaProgress,
 };
 use crate::Error;
 use crate::proto::control::v1 as wire;
+use crate::wire_uuid::{uuid_from_wire, uuid_to_wire};
 
 pub(crate) fn registration_to_wire(registration: &Registration) -> wire::RegisterRequest {
     wire::RegisterRequest {
@@ -104,18 +104,4 @@ fn replica_from_wire(state: wire::ReplicaState) -> Result<ReplicaProgress, Error
         last_caught_up_timestamp_ms: state.last_caught_up_timestamp_ms,
         address: state.address,
     })
-}
-
-pub(crate) fn uuid_to_wire(id: Uuid) -> Bytes {
-    Bytes::copy_from_slice(id.as_bytes())
-}
-
-/// An id has sixteen bytes, or none for "no id".
-fn uuid_from_wire(bytes: &[u8]) -> Result<Uuid, Error> {
-    if bytes.is_empty() {
-        return Ok(Uuid::ZERO);
-    }
-    let bytes = <[u8; 16]>::try_from(bytes)
-        .map_err(|_wrong_length| Error::Malformed(format!("an id of {} bytes", bytes.len())))?;
-    Ok(Uuid::from_bytes(bytes))
 }

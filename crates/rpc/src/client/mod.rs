@@ -24,7 +24,6 @@ use attempts::Attempts;
 use pool::{Lane, Pool, Stub};
 
 pub(crate) use convert::registration_to_wire;
-pub(crate) use convert::uuid_to_wire;
 
 pub use config::{ClientConfig, ControllerEndpoint};
 pub use session::BrokerSession;

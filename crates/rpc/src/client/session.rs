@@ -155,7 +155,7 @@ impl BrokerSession {
             offline_log_dirs: state
                 .offline_log_dirs
                 .iter()
-                .map(|d| convert::uuid_to_wire(d.0))
+                .map(|d| crate::wire_uuid::uuid_to_wire(d.0))
                 .collect(),
             sequence: self.sequence,
             image_hash: state.image_hash.map(|image| wire::ImageHash {

@@ -8,9 +8,9 @@ use bytes::Bytes;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicId, Uuid};
 
 use super::values::{FollowerFrame, Hello, LeaderFrame, ToFollower};
-use crate::client::uuid_to_wire;
 use crate::proto::replication::v1 as wire;
 use crate::token::Token;
+use crate::wire_uuid::uuid_to_wire;
 use wire::follower_item::Item as FollowerItem;
 use wire::leader_item::Item as LeaderItem;
 use wire::refused::Reason;

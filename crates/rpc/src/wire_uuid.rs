@@ -1,0 +1,20 @@
+//! Converts UUIDs to and from the `bytes` fields of protobuf messages.
+
+use bytes::Bytes;
+use types::Uuid;
+
+use crate::Error;
+
+pub(crate) fn uuid_to_wire(id: Uuid) -> Bytes {
+    Bytes::copy_from_slice(id.as_bytes())
+}
+
+/// An id has sixteen bytes, or none for "no id".
+pub(crate) fn uuid_from_wire(bytes: &[u8]) -> Result<Uuid, Error> {
+    if bytes.is_empty() {
+        return Ok(Uuid::ZERO);
+    }
+    let bytes = <[u8; 16]>::try_from(bytes)
+        .map_err(|_wrong_length| Error::Malformed(format!("an id of {} bytes", bytes.len())))?;
+    Ok(Uuid::from_bytes(bytes))
+}
