@@ -67,6 +67,7 @@ use crate::removals::Removals;
 use crate::segment::{IndexBuilder, Segment};
 use crate::{Error, LogConfig};
 
+pub use crate::segment::timestamps::TimestampOffset;
 pub(crate) use aborts_search::aborted_for_cleaning;
 use aborts_state::Aborts;
 pub use age::SegmentTimes;
@@ -85,8 +86,7 @@ pub use stock::take_stock;
 pub(crate) use summary::Summary;
 pub(crate) use swap::{CleanedFiles, Group};
 pub use values::{
-    AppendInfo, LogDeps, OpenOptions, ReadResult, RecoveryReport, Shutdown, TimestampOffset,
-    ValidatedBatch,
+    AppendInfo, LogDeps, OpenOptions, ReadResult, RecoveryReport, Shutdown, ValidatedBatch,
 };
 
 /// Kafka's file of leader epochs.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{Batch, BatchHeader, Validated};
-use types::{Clock, LeaderEpoch, Offset, TimestampMs, TopicId, TopicPartition};
+use types::{Clock, Offset, TimestampMs, TopicId, TopicPartition};
 
 use crate::disk::Disk;
 use crate::{AppendError, LogConfig, Origin};
@@ -143,17 +143,6 @@ pub struct AppendInfo {
     pub log_start_offset: Offset,
     /// Whether the batch was a retry, so that nothing was written.
     pub duplicate: bool,
-}
-
-/// The result of a lookup by timestamp.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TimestampOffset {
-    /// The record's timestamp.
-    pub timestamp: TimestampMs,
-    /// The record's offset.
-    pub offset: Offset,
-    /// Leader epoch of its batch.
-    pub leader_epoch: LeaderEpoch,
 }
 
 /// The result of a read.

@@ -1,15 +1,26 @@
 //! Finds records by timestamp within one segment, also inside batches.
 
 use protocol::records::{Batch, BatchError, TimestampType};
-use types::{Offset, TimestampMs};
+use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::Segment;
 use super::index::TimeEntry;
 use super::scan::{Scan, Scanned, Stop};
-use crate::{Error, ReadError, TimestampOffset};
+use crate::{Error, ReadError};
 
 /// Compressed records are read in constant memory; this limits the time it takes.
 const DECOMPRESSED_BYTES_MAX: usize = 1 << 30;
+
+/// The result of a lookup by timestamp.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TimestampOffset {
+    /// The record's timestamp.
+    pub timestamp: TimestampMs,
+    /// The record's offset.
+    pub offset: Offset,
+    /// Leader epoch of its batch.
+    pub leader_epoch: LeaderEpoch,
+}
 
 /// The offsets that a search may return.
 #[derive(Debug, Clone, Copy)]
