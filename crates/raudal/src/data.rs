@@ -17,13 +17,13 @@ use config::server::{Quorum, ServerConfig};
 use controller::{Controller, FirstUser, InitialVoter};
 use rustix::fs::Mode;
 use rustix::io::Errno;
+use storage::disk::RealDisk;
 use storage::{LogDeps, LogDirs, LogDirsOptions, MetaProperties};
-use types::{DirectoryId, SystemClock};
+use types::{DirectoryId, SystemClock, Uuid};
 
 use crate::cluster_id;
 use crate::failure::Failure;
 use crate::first_users;
-use crate::format::{deps, random_uuid};
 use crate::initial_voters;
 use crate::joining;
 use last_start::LastStart;
@@ -606,6 +606,24 @@ fn options(
         node_id: config.node_id,
         recovery_threads_per_dir: usize::try_from(threads).unwrap_or(1),
         foreign_names: foreign_names(),
+    }
+}
+
+/// The real disk and clock.
+pub(crate) fn deps(clock: Arc<SystemClock>) -> LogDeps {
+    LogDeps {
+        disk: Arc::new(RealDisk),
+        clock,
+    }
+}
+
+/// A new random id.
+pub(crate) fn random_uuid() -> Uuid {
+    loop {
+        // One id in 64 would be printed with a leading dash. It is replaced.
+        if let Some(id) = Uuid::from_random(rand::random()) {
+            return id;
+        }
     }
 }
 

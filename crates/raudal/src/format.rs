@@ -5,14 +5,13 @@ use std::sync::Arc;
 use config::server::{Quorum, ServerConfig};
 use rustix::fs::Mode;
 use rustix::process::umask;
-use storage::disk::RealDisk;
-use storage::{LogDeps, LogDirs, MetaProperties};
-use types::{DirectoryId, SystemClock, Uuid};
+use storage::{LogDirs, MetaProperties};
+use types::{DirectoryId, SystemClock};
 
 use crate::add_scram;
 use crate::args::Format;
 use crate::cluster_id;
-use crate::data::{directories, mark_new, refuse_slips};
+use crate::data::{deps, directories, mark_new, random_uuid, refuse_slips};
 use crate::failure::Failure;
 use crate::initial_voters;
 use crate::output::say;
@@ -132,23 +131,5 @@ fn choose_cluster_id(args: &Format, found: &[Option<MetaProperties>]) -> Result<
             "--cluster-id {given}: a directory of this node belongs to cluster {known}"
         ))),
         _ => Ok(given.clone()),
-    }
-}
-
-/// The real disk and clock.
-pub(crate) fn deps(clock: Arc<SystemClock>) -> LogDeps {
-    LogDeps {
-        disk: Arc::new(RealDisk),
-        clock,
-    }
-}
-
-/// A new random id.
-pub(crate) fn random_uuid() -> Uuid {
-    loop {
-        // One id in 64 would be printed with a leading dash. It is replaced.
-        if let Some(id) = Uuid::from_random(rand::random()) {
-            return id;
-        }
     }
 }

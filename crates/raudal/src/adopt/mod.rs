@@ -34,9 +34,11 @@ use tracing::warn;
 use types::{DirectoryId, SystemClock};
 
 use crate::args::Adopt;
-use crate::data::{KAFKA_METADATA, KEPT_ASIDE, LAST_START, QUORUM_DIR, has, mark_joining, unmark};
+use crate::data::{
+    KAFKA_METADATA, KEPT_ASIDE, LAST_START, QUORUM_DIR, deps, has, mark_joining, random_uuid,
+    unmark,
+};
 use crate::failure::Failure;
-use crate::format::{deps, random_uuid};
 use crate::output::say;
 use crate::settings;
 use findings::Findings;

@@ -24,9 +24,8 @@ use super::file::{self, Contents};
 use super::{client, runtime, time};
 use crate::args::Format;
 use crate::between_nodes::Diallers;
-use crate::data::{directories, mark_joining, note_version, unmark};
+use crate::data::{deps, directories, mark_joining, note_version, random_uuid, unmark};
 use crate::failure::Failure;
-use crate::format::{deps, random_uuid};
 use crate::output::say;
 use crate::settings;
 
