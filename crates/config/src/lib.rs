@@ -32,6 +32,7 @@ mod listener_keys;
 pub mod oauthbearer;
 mod of_listener;
 pub mod otel;
+mod problem;
 pub mod properties;
 pub mod providers;
 mod rule;

@@ -16,8 +16,8 @@ use security::jaas::Jaas;
 use security::sasl::bearer::{Expected, Location, NoLocation};
 
 use crate::key::Scope;
+use crate::problem::Problem;
 use crate::properties::Properties;
-use crate::server::Problem;
 use crate::value::Value;
 use crate::{of_listener, table};
 

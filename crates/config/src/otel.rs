@@ -7,8 +7,8 @@ use http::{HeaderName, HeaderValue, Uri};
 use security::sasl::bearer::{Location, NoLocation};
 
 use crate::key::Scope;
+use crate::problem::{Problem, Warning};
 use crate::properties::Properties;
-use crate::server::{Problem, Warning};
 use crate::table;
 use crate::value::items;
 

@@ -16,8 +16,8 @@ use security::sasl::Mechanism;
 
 use crate::oauthbearer::{self, Tokens};
 use crate::of_listener;
+use crate::problem::Problem;
 use crate::properties::Properties;
-use crate::server::Problem;
 use crate::value::items;
 
 pub(crate) const MECHANISMS: &str = "sasl.enabled.mechanisms";

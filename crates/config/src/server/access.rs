@@ -4,8 +4,8 @@ use security::Principal;
 use security::acl::Policy;
 
 use super::listeners::{Listeners, SecurityProtocol};
-use super::problem::{Problem, Warning};
 use super::read::Reader;
+use crate::problem::{Problem, Warning};
 use crate::properties::Properties;
 
 const CLASS: &str = "authorizer.class.name";

@@ -10,7 +10,6 @@ use super::http::Http;
 use super::listen::{self, CONTROLLER_NAMES};
 use super::listeners::{Listener, Listeners, SecurityProtocol};
 use super::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
-use super::problem::{Problem, Problems, Warning};
 use super::quorum::{BOOTSTRAP, Quorum, VOTERS};
 use super::read::Reader;
 use super::roles::{ROLES, Roles};
@@ -22,6 +21,7 @@ use super::settings::{
 use super::{ServerConfig, Surroundings};
 use super::{access, checks, node_logins};
 use crate::otel::Export;
+use crate::problem::{Problem, Problems, Warning};
 use crate::properties::Properties;
 use crate::sasl::Logins;
 use crate::value::items;

@@ -2,12 +2,12 @@
 
 use super::likely_mistake::likely_mistake;
 use super::missing_quorum::{KRAFT_KEYS, quorum_lines};
-use super::problem::{Problem, Warning};
 use super::{contradictions, implausible};
 use crate::docs::{has_effect, why_idle_in_file};
 use crate::invalid::{Invalid, nearest};
 use crate::key::{Key, Scope};
 use crate::listener_keys;
+use crate::problem::{Problem, Warning};
 use crate::properties::Properties;
 use crate::value::Kind;
 use crate::{sasl, security_keys, table, tls};

@@ -1,9 +1,9 @@
 //! Checks values against each other, as Kafka does when it starts. Kafka refuses to start, but here older versions have
 //! accepted such files, and a node must still start after an upgrade. So these are warnings.
 
-use super::problem::Warning;
 use super::read::Reader;
 use crate::group;
+use crate::problem::Warning;
 use crate::properties::Properties;
 
 /// Keys whose values must be between two limits, which are keys too.

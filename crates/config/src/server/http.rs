@@ -2,8 +2,8 @@
 
 use super::addresses::Endpoint;
 use super::listeners::{Listener, Listeners, SecurityProtocol};
-use super::problem::{Problem, Warning};
 use super::read::Reader;
+use crate::problem::{Problem, Warning};
 use crate::tls::HTTP_KEYS;
 
 const LISTENERS: &str = HTTP_KEYS[0];

@@ -1,8 +1,8 @@
 //! Warns about values that make no sense, but with which older versions have started. They are not refused, because a
 //! node must still start after an upgrade.
 
-use super::problem::Warning;
 use crate::key::Scope;
+use crate::problem::Warning;
 use crate::properties::Properties;
 use crate::rule::Rule;
 use crate::table;

@@ -2,9 +2,9 @@
 
 use super::addresses::Endpoint;
 use super::listeners::{AdvertisedListener, Listener, Listeners, SecurityProtocol};
-use super::problem::Problem;
 use super::read::Reader;
 use super::roles::Roles;
+use crate::problem::Problem;
 use crate::value::items;
 
 const LISTENERS: &str = "listeners";

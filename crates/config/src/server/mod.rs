@@ -16,7 +16,6 @@ mod listen;
 mod listeners;
 pub(crate) mod missing_quorum;
 mod node_logins;
-mod problem;
 mod quorum;
 mod read;
 mod roles;
@@ -40,6 +39,7 @@ use crate::{of_listener, tls};
 use node_logins::{TO_BROKERS, TO_CONTROLLERS};
 use secrets::Secrets;
 
+pub use crate::problem::{Problem, Problems, Warning};
 pub(crate) use access::{KEYS as KEYS_OF_ACCESS, is_used as is_access_controlled};
 pub use addresses::Endpoint;
 pub use checks::MIRROR_PREFIX;
@@ -50,7 +50,6 @@ pub use likely_mistake::likely_mistake;
 pub use listeners::{AdvertisedListener, Listener, Listeners, SecurityProtocol};
 pub use missing_quorum::quorum_lines;
 pub use node_logins::NodeLogin;
-pub use problem::{Problem, Problems, Warning};
 pub use quorum::{Quorum, Voter};
 pub use roles::Roles;
 #[cfg(test)]

@@ -15,8 +15,8 @@ use security::jaas::Jaas;
 use security::sasl::Mechanism;
 
 use super::listeners::Listeners;
-use super::problem::{Problem, Warning};
 use crate::of_listener;
+use crate::problem::{Problem, Warning};
 use crate::properties::Properties;
 use crate::sasl::Logins;
 

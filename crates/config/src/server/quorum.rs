@@ -3,8 +3,8 @@
 use types::NodeId;
 
 use super::addresses::Endpoint;
-use super::problem::Problem;
 use super::read::Reader;
+use crate::problem::Problem;
 use crate::value::items;
 
 /// The voters of the metadata quorum, as far as they are configured.

@@ -1,7 +1,7 @@
 //! What the node is: a broker, a controller, or both.
 
-use super::problem::Problem;
 use super::read::Reader;
+use crate::problem::Problem;
 
 pub(super) const ROLES: &str = "process.roles";
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::problem::{Problem, Warning};
+use crate::problem::{Problem, Warning};
 use crate::properties::Properties;
 use crate::value::items;
 
