@@ -1,11 +1,9 @@
 //! How a group stands, for metrics.
 
-use std::sync::Arc;
-
 use metadata::MetadataImage;
-use types::{Offset, PartitionIndex, TopicId};
 
 use crate::offsets::Offsets;
+pub use crate::offsets::Position;
 use crate::record::GroupId;
 
 /// A look at one group. Its offsets may be newer than the high watermark: no client's answer may be made of them.
@@ -18,19 +16,6 @@ pub struct Standing<'a> {
     /// How many members it has.
     pub member_count: usize,
     pub(crate) offsets: &'a Offsets,
-}
-
-/// One committed offset.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Position {
-    /// The topic's name.
-    pub topic: Arc<str>,
-    /// The topic's id.
-    pub topic_id: TopicId,
-    /// The partition.
-    pub partition: PartitionIndex,
-    /// The next record to read.
-    pub offset: Offset,
 }
 
 impl<'a> Standing<'a> {

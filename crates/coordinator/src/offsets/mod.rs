@@ -33,13 +33,25 @@ use protocol::data::offset_commit::OffsetCommitValue;
 use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::list_groups::ListedGroup;
 use protocol::records::Outcome;
-use types::{PartitionIndex, ProducerId};
+use types::{Offset, PartitionIndex, ProducerId, TopicId};
 
 pub(crate) use self::committed::Committed;
 use self::pending::Pending;
 pub(crate) use self::sweep::timer as sweep_timer;
 use crate::record::{GroupId, Record};
-use crate::standing::Position;
+
+/// One committed offset.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The topic's name.
+    pub topic: Arc<str>,
+    /// The topic's id.
+    pub topic_id: TopicId,
+    /// The partition.
+    pub partition: PartitionIndex,
+    /// The next record to read.
+    pub offset: Offset,
+}
 
 /// The offsets of one topic.
 type Partitions = BTreeMap<PartitionIndex, Committed>;
