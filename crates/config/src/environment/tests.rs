@@ -94,7 +94,7 @@ fn of_two_variables_for_a_key_the_one_named_as_here_counts() {
     ]);
     assert_eq!(keys, ["log.dirs=/d", "num.partitions=3"]);
     assert_eq!(warnings.len(), 2, "{warnings:?}");
-    let expected = "KAFKA_CFG_NUM_PARTITIONS: is ignored: KAFKA_NUM_PARTITIONS says something else";
+    let expected = "KAFKA_CFG_NUM_PARTITIONS: is ignored: KAFKA_NUM_PARTITIONS sets the same key to a different value";
     assert!(warnings.iter().any(|it| it == expected), "{warnings:?}");
 }
 

@@ -94,7 +94,7 @@ fn values_that_are_not_found_are_refused_with_key_reason_and_remedy() {
                 "config.providers.env.class=a.Vault\n{}",
                 rack("${env:HOST}")
             ),
-            "config.providers.env.class=a.Vault: no such provider",
+            "config.providers.env.class=a.Vault: this provider is not built in",
         ),
         (
             format!(

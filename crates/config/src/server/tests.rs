@@ -412,7 +412,7 @@ fn values_that_contradict_each_other_are_named_and_the_node_starts() {
         ),
         (
             "queued.max.request.bytes=1000",
-            "1000: no request of socket.request.max.bytes, 104857600, would fit",
+            "1000: it is too small for a request of socket.request.max.bytes, which is 104857600",
         ),
         ("max.connections.per.ip=0", "0: no client could connect"),
     ] {
@@ -465,7 +465,7 @@ fn unknown_keys_are_warned_about_with_the_nearest_known_one() {
         [
             "log.message.format.version: is obsolete and is ignored; remove it",
             "num.partition: is not a known key and is ignored; did you mean num.partitions?",
-            "port: is ignored: listeners took its place",
+            "port: is ignored: it was replaced by listeners",
             "what.is.this: is not a known key and is ignored",
         ]
     );
@@ -547,7 +547,7 @@ fn with_only_advertised_listeners_a_container_listens_on_their_ports() {
     let said = config.warnings.iter().find(|it| it.key == "listeners");
     assert_eq!(
         said.expect("said").message,
-        "not set; PLAINTEXT://:9092,OUT://:19092 follows from KAFKA_ADVERTISED_LISTENERS"
+        "not set; using PLAINTEXT://:9092,OUT://:19092, derived from KAFKA_ADVERTISED_LISTENERS"
     );
 }
 

@@ -83,7 +83,7 @@ async fn a_client_learns_why_it_is_refused() {
         (
             issue(Authority::new("other").issue("localhost")),
             client(&[]),
-            "its issuer is unknown: ssl.truststore",
+            "its issuer is unknown: set ssl.truststore",
         ),
         (
             start(Limits::default()),
