@@ -301,9 +301,17 @@ mod tests {
     #[test]
     fn long_help_is_shown() {
         let mut root = for_help();
-        let consume = root.find_subcommand_mut("consume").expect("consume");
-        let help = consume.render_long_help().to_string();
-        assert!(help.contains("only new records are read"), "{help}");
+        for (path, text) in [
+            ("consume", "Without a start offset"),
+            ("migrate run", "Without --cut-over"),
+            ("mirror failover", "Stop the groups' consumers first"),
+        ] {
+            let command = path.split(' ').fold(&mut root, |parent, name| {
+                parent.find_subcommand_mut(name).expect(name)
+            });
+            let help = command.render_long_help().to_string();
+            assert!(help.contains(text), "{help}");
+        }
     }
 
     #[test]

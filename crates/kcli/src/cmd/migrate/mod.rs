@@ -23,6 +23,9 @@ pub(crate) enum Command {
     /// Show what would be migrated and what blocks the migration, without changing anything
     Plan(PlanOptions),
     /// Copy a running Kafka cluster and cut over to Raudal, or adopt the data of a stopped node
+    ///
+    /// Without --cut-over, the command copies until Ctrl-C and does not affect Kafka's clients. It
+    /// resumes where it stopped.
     Run(Run),
     /// Roll back a cut-over, so that Kafka's topics accept records again
     Reopen(Live),
@@ -71,10 +74,7 @@ pub(crate) struct Live {
     without_acls: bool,
 }
 
-/// Copy a running Kafka cluster, or adopt the data of a stopped node.
-///
-/// Without --cut-over, the command copies until Ctrl-C and does not affect Kafka's clients. It resumes where it
-/// stopped.
+/// The arguments of `kcli migrate run`.
 #[derive(Debug, Args)]
 pub(crate) struct Run {
     #[command(flatten)]

@@ -11,11 +11,7 @@ use crate::failure::{Failure, Result};
 use crate::output::{Rows, Tone, fact, note};
 use crate::when;
 
-/// Translate the offsets of consumer groups and commit them in the other cluster. Stop their consumers first.
-///
-/// If the cluster that the groups leave is reachable, they resume at exactly the next record. If it is down, they
-/// resume at their last checkpoint. To fail back to the source topics, give --from and --to in the opposite
-/// direction to the flow.
+/// The arguments of `kcli mirror failover`.
 #[derive(Debug, Args)]
 pub(crate) struct Failover {
     #[command(flatten)]

@@ -32,6 +32,10 @@ pub(crate) enum Command {
     /// Compare mirrored topics with their source topics, record by record
     Verify(verify::Verify),
     /// Fail over consumer groups: translate their offsets and commit them in the other cluster
+    ///
+    /// Stop the groups' consumers first. If the cluster that the groups leave is reachable, they
+    /// resume at exactly the next record. If it is down, they resume at their last checkpoint. To
+    /// fail back to the source topics, give --from and --to in the opposite direction to the flow.
     Failover(failover::Failover),
 }
 
