@@ -53,7 +53,7 @@ impl fmt::Display for Address {
 
 /// The text is not `host:port`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not an address: write host:port, for example localhost:9092")]
+#[error("{0:?} is not a valid address: expected host:port, for example localhost:9092")]
 pub struct ParseAddressError(String);
 
 impl FromStr for Address {

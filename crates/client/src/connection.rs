@@ -123,7 +123,7 @@ impl BrokerConnection {
             Ok(Err(net::client::Error::Timeout { .. })) | Err(_) => {
                 return Err(NotOpened::from(Attempt {
                     address: address.clone(),
-                    reason: "connected, but no answer".to_owned(),
+                    reason: "connected, but received no response".to_owned(),
                     is_name_unknown: false,
                     elapsed: start.elapsed(),
                 }));
@@ -134,7 +134,7 @@ impl BrokerConnection {
             Ok(Err(error)) => {
                 let who = other_protocol(&error);
                 let reason =
-                    format!("connected, but it does not speak Kafka's protocol: {who} ({error})");
+                    format!("connected, but it does not speak the Kafka protocol: {who} ({error})");
                 return Err(NotOpened::from(Attempt {
                     reason,
                     ..attempt(&error)
@@ -247,7 +247,7 @@ impl BrokerConnection {
             Ok(Answer::decode(sent.await?)?)
         };
         let answer = asked.await;
-        answer.map_err(|error| self.error_of("a question", &error))
+        answer.map_err(|error| self.error_of("a Raudal request", &error))
     }
 
     /// Converts an error of the crate `net`.
@@ -265,7 +265,7 @@ impl BrokerConnection {
             },
             Net::Decode(_) | Net::OutOfOrder { .. } | Net::Unasked | Net::Frame(_) => {
                 Error::Malformed {
-                    what: format!("answer to {request} from {}", self.address),
+                    what: format!("response to {request} from {}", self.address),
                     reason: error.to_string(),
                 }
             }
@@ -314,14 +314,14 @@ fn other_protocol(error: &net::client::Error) -> &'static str {
             announced_bytes, ..
         }) => *announced_bytes,
         net::client::Error::Closed => {
-            return "it closed the connection, as TLS ports do: for those set security.protocol=SSL";
+            return "it closed the connection, as a TLS port would; for TLS, set security.protocol=SSL";
         }
-        _ => return "it sends something else",
+        _ => return "it sent unrecognized data",
     };
     match announced {
         tls if tls >> 16 == TLS_ALERT => "this is a TLS port: set security.protocol=SSL",
         HTTP => "this is an HTTP server",
-        _ => "it sends something else",
+        _ => "it sent unrecognized data",
     }
 }
 
@@ -329,7 +329,7 @@ fn other_protocol(error: &net::client::Error) -> &'static str {
 fn reason(error: &net::client::Error) -> String {
     use net::client::Error as Net;
     match error {
-        Net::Resolve { source, .. } => format!("the name does not resolve ({source})"),
+        Net::Resolve { source, .. } => format!("the host name does not resolve ({source})"),
         Net::Tls { reason, .. } => reason.clone(),
         Net::Login(net::login::Error::Io(source)) if let Some(why) = why_closed(source) => why,
         Net::Io(source) if let Some(why) = why_closed(source) => why,
@@ -337,8 +337,8 @@ fn reason(error: &net::client::Error) -> String {
             std::io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),
             _ => source.to_string(),
         },
-        Net::ConnectTimeout { .. } => "no connection in time".to_owned(),
-        Net::Closed => "the other end closed the connection".to_owned(),
+        Net::ConnectTimeout { .. } => "connection timed out".to_owned(),
+        Net::Closed => "the peer closed the connection".to_owned(),
         other => other.to_string(),
     }
 }

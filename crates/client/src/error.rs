@@ -75,7 +75,7 @@ impl fmt::Display for Refusal {
 #[non_exhaustive]
 pub enum Error {
     /// No bootstrap address answered like a Kafka broker.
-    #[error("no broker answered at {}", list(.attempts))]
+    #[error("no broker responded at {}", list(.attempts))]
     BootstrapUnreachable {
         /// The attempts at all addresses.
         attempts: Vec<Attempt>,
@@ -99,7 +99,7 @@ pub enum Error {
         attempt: Attempt,
     },
     /// A broker answers, and does not let this client in: the password is wrong, or the kind of login.
-    #[error("no login at {}: {}", .attempt.address, .attempt.reason)]
+    #[error("authentication failed at {}: {}", .attempt.address, .attempt.reason)]
     LoginRefused {
         /// The attempt, with the reason.
         attempt: Attempt,
@@ -111,7 +111,7 @@ pub enum Error {
         node_id: i32,
     },
     /// The connection broke before the response arrived. The request may have been carried out.
-    #[error("the connection to {address} broke: {reason}")]
+    #[error("the connection to {address} was lost: {reason}")]
     Disconnected {
         /// The broker's address.
         address: Address,
@@ -119,7 +119,7 @@ pub enum Error {
         reason: String,
     },
     /// The call did not succeed in time.
-    #[error("{what}: no success within {} ms{}", .after.as_millis(), because(.last))]
+    #[error("{what}: timed out after {} ms{}", .after.as_millis(), because(.last))]
     TimedOut {
         /// What the client tried to do.
         what: String,
@@ -133,7 +133,8 @@ pub enum Error {
     Refused(Refusal),
     /// Broker and client have no version of this request in common.
     #[error(
-        "{address} does not support {api} in a version this client speaks ({ours}; it offers {theirs})"
+        "{address} does not support {api} in a version that this client supports (client: {ours}; \
+         broker: {theirs})"
     )]
     Unsupported {
         /// Kafka's name of the request.
@@ -156,7 +157,7 @@ pub enum Error {
         count: usize,
     },
     /// The broker sent bytes that do not follow the protocol.
-    #[error("{what}: malformed bytes from the broker: {reason}")]
+    #[error("{what}: malformed data from the broker: {reason}")]
     Malformed {
         /// What the client was reading.
         what: String,
@@ -186,7 +187,10 @@ pub enum Error {
         reason: String,
     },
     /// An unclean election has truncated the log: records that were read from this offset on are no longer in it.
-    #[error("records of {partition} that were read are no longer in the log from offset {end} on")]
+    #[error(
+        "log truncation: records of {partition} that were already read, from offset {end} on, are \
+         no longer in the log"
+    )]
     CutOff {
         /// The partition.
         partition: types::TopicPartition,
@@ -194,7 +198,7 @@ pub enum Error {
         end: types::Offset,
     },
     /// The group has not committed an offset for these partitions, and `auto.offset.reset` is `none`.
-    #[error("group {group} has committed nothing for {}, and auto.offset.reset is none", names(.partitions))]
+    #[error("group {group} has no committed offset for {}, and auto.offset.reset is none", names(.partitions))]
     NothingCommitted {
         /// The group.
         group: String,

@@ -27,8 +27,8 @@ impl KeyType {
     /// The error for a response that leaves the key out.
     pub(crate) fn unnamed(self, key: &str) -> Error {
         Error::Malformed {
-            what: format!("answer about {} {key}", self.noun()),
-            reason: format!("it does not name the {}", self.noun()),
+            what: format!("response for {} {key}", self.noun()),
+            reason: format!("it does not include the {}", self.noun()),
         }
     }
 }

@@ -120,13 +120,13 @@ impl Login {
         }
         let has_jaas = self.keys().any(|key| key == JAAS);
         let given = |part: Option<String>, key: &str, option: &str| match part {
-            Some(text) if text.contains('\0') => Err(format!("{key} has a NUL in it")),
+            Some(text) if text.contains('\0') => Err(format!("{key} contains a NUL character")),
             Some(text) if !text.is_empty() => Ok(text),
             _ if has_jaas => Err(format!(
                 "{JAAS} has no {option}: add {option}=\"...\" to it, or set {key}"
             )),
             _ => Err(format!(
-                "{key} is missing: set it, or {JAAS} as Java clients have it"
+                "{key} is missing: set it, or set {JAAS} as for a Java client"
             )),
         };
         Ok(Proof::Password(Account {
@@ -181,8 +181,8 @@ impl Parts {
         let given = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
         let url = given(self.token_url).ok_or_else(|| {
             format!(
-                "{TOKEN_URL} is missing: set it to the address of the server that makes tokens, or to a file with one, \
-                 as file:/run/token"
+                "{TOKEN_URL} is missing: set it to the URL of the OAuth token endpoint, or to a \
+                 file that contains a token, such as file:/run/token"
             )
         })?;
         let location = Location::parse(&url).map_err(|error| format!("{TOKEN_URL}: {error}"))?;
@@ -211,8 +211,10 @@ fn mechanism(name: &str) -> Result<Mechanism, String> {
     }
     let known = Mechanism::ALL.map(Mechanism::name).join(", ");
     Err(match name {
-        "" => format!("{MECHANISM} is missing: set the one that the brokers offer, of {known}"),
-        name => format!("{MECHANISM}={name}: this client logs in with {known}"),
+        "" => format!(
+            "{MECHANISM} is missing: set it to a mechanism that the brokers enable, one of {known}"
+        ),
+        name => format!("{MECHANISM}={name}: this client supports {known}"),
     })
 }
 

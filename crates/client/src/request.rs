@@ -222,7 +222,7 @@ impl<'a> Retry<'a> {
     }
 
     fn pause(&mut self, error: Error, pause: Duration) -> Result<Sleep> {
-        tracing::debug!(what = self.what, %error, "will be tried again");
+        tracing::debug!(what = self.what, %error, "request failed; retrying");
         self.last = Some(error);
         if Instant::now() + pause >= self.deadline {
             return Err(self.timed_out());

@@ -96,7 +96,8 @@ impl Access {
                     Some(_) => "SASL_SSL",
                 };
                 let reason = format!(
-                    "{reason} at the first request: if it wants a login, set security.protocol={protocol}"
+                    "{reason} at the first request: if the listener requires SASL authentication, \
+                     set security.protocol={protocol}"
                 );
                 Error::Disconnected { address, reason }
             }
@@ -253,7 +254,8 @@ impl Security {
         };
         if !self.values.get(VERIFICATION).is_none_or(verifies) {
             return Err(invalid(format!(
-                "{VERIFICATION} cannot be switched off: set ssl.ca.location to the broker's certificate or to its issuer's"
+                "{VERIFICATION} cannot be disabled: set ssl.ca.location to the broker's \
+                 certificate or to its CA certificate"
             )));
         }
         let values = self.values.clone();

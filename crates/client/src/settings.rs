@@ -8,8 +8,7 @@ use crate::group::{Assignor, GroupConfig, GroupProtocol};
 use crate::{Acks, Address, Config, ConsumerConfig, IsolationLevel, ProducerConfig, Reset};
 
 /// Encryption and logins have settings of their own, which [`Settings`] has no place for.
-const OF_SECURITY: &str =
-    "PLAINTEXT here: client::Security takes the settings of encryption and logins";
+const OF_SECURITY: &str = "PLAINTEXT here; TLS and SASL are configured through client::Security";
 /// The other protocols.
 const SECURE: [&str; 3] = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
@@ -43,7 +42,7 @@ pub enum SettingError {
         expected: &'static str,
     },
     /// A valid setting of Kafka that this version does not support.
-    #[error("{key}={value}: this version knows PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL")]
+    #[error("{key}={value}: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")]
     NotYet {
         /// The key.
         key: String,
@@ -118,7 +117,7 @@ impl Settings {
         match key {
             "bootstrap.servers" => {
                 client.bootstrap = Address::parse_list(value.text)
-                    .map_err(|_e| value.bad("host:port, with commas between"))?;
+                    .map_err(|_e| value.bad("a comma-separated list of host:port"))?;
             }
             "client.id" => value.text.clone_into(&mut client.client_id),
             "security.protocol" if value.text.eq_ignore_ascii_case("PLAINTEXT") => {}
@@ -206,13 +205,13 @@ impl Value<'_> {
 
     fn number<T: std::str::FromStr>(&self) -> Result<T, SettingError> {
         let parsed = self.text.trim().parse();
-        parsed.map_err(|_e| self.bad("a whole number"))
+        parsed.map_err(|_e| self.bad("an integer"))
     }
 
     /// A number above 0. With 0 the client could not make progress.
     fn above_zero<T: std::str::FromStr + Default + PartialEq>(&self) -> Result<T, SettingError> {
         match self.number()? {
-            zero if zero == T::default() => Err(self.bad("a whole number above 0")),
+            zero if zero == T::default() => Err(self.bad("a positive integer")),
             number => Ok(number),
         }
     }
@@ -305,7 +304,7 @@ mod tests {
     fn settings_without_which_the_client_makes_no_progress_are_refused() {
         for key in ["max.poll.records", "max.poll.interval.ms"] {
             let refused = settings().set(key, "0").expect_err(key);
-            assert!(refused.to_string().contains("above 0"), "{refused}");
+            assert!(refused.to_string().contains("positive"), "{refused}");
             settings().set(key, "1").expect(key);
         }
     }

@@ -161,7 +161,7 @@ async fn the_protocol_of_other_servers_is_reported() {
     for (answer, who) in [
         (&b"HTTP/1.1 400 Bad Request\r\n\r\n"[..], "an HTTP server"),
         (tls_alert, "a TLS port"),
-        (b"SSH-2.0-OpenSSH_9.2\r\n", "something else"),
+        (b"SSH-2.0-OpenSSH_9.2\r\n", "unrecognized data"),
     ] {
         let (listener, address) = listener().await;
         tokio::spawn(async move {
@@ -175,7 +175,7 @@ async fn the_protocol_of_other_servers_is_reported() {
             .await
             .expect_err("no Kafka");
         let text = error.to_string();
-        assert!(text.contains("does not speak Kafka's protocol"), "{text}");
+        assert!(text.contains("does not speak the Kafka protocol"), "{text}");
         assert!(text.contains(who), "{who}: {text}");
     }
 }
@@ -195,7 +195,10 @@ async fn a_silent_server_is_not_reported_as_another_protocol() {
     config.connect_timeout = Duration::from_secs(60);
     let error = Client::connect(config).await.expect_err("no answer");
     let text = error.to_string();
-    assert!(text.contains("connected, but no answer"), "{text}");
+    assert!(
+        text.contains("connected, but received no response"),
+        "{text}"
+    );
 }
 
 #[tokio::test]
@@ -527,7 +530,7 @@ async fn a_leader_answers_a_deletion_before_the_client_stops_waiting() {
 
 #[tokio::test]
 async fn kafka_and_older_brokers_are_not_asked_about_themselves() {
-    for (level, why) in [(None, "no Raudal broker"), (Some(5), "an older version")] {
+    for (level, why) in [(None, "not a Raudal broker"), (Some(5), "an older version")] {
         let (listener, address) = listener().await;
         let feature =
             level.map(

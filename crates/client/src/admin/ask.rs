@@ -13,7 +13,7 @@ use crate::Error;
 #[non_exhaustive]
 pub enum AskError {
     /// The broker is Apache Kafka, or another implementation.
-    #[error("broker {node_id} is no Raudal broker, and only those keep {subject}")]
+    #[error("broker {node_id} is not a Raudal broker, and only Raudal brokers keep {subject}")]
     NotRaudal {
         /// The broker's id.
         node_id: i32,
@@ -21,7 +21,7 @@ pub enum AskError {
         subject: String,
     },
     /// The broker runs a version from before such questions.
-    #[error("broker {node_id} runs an older version of Raudal, which keeps no {subject}")]
+    #[error("broker {node_id} runs an older version of Raudal, which does not keep {subject}")]
     TooOld {
         /// The broker's id.
         node_id: i32,
@@ -63,7 +63,10 @@ impl Admin {
         }
         let what = || format!("{subject} of broker {node_id}");
         let body = serde_json::to_vec(question).map_err(|error| Error::InvalidConfig {
-            reason: format!("the question for {} is no JSON: {error}", what()),
+            reason: format!(
+                "the request for {} cannot be serialized as JSON: {error}",
+                what()
+            ),
         })?;
         let client_id = Str::from(self.client.config().client_id.as_str());
         let asked = connection.ask(client_id, Str::from(subject.as_str()), Bytes::from(body));

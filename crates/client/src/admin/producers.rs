@@ -103,7 +103,7 @@ impl Admin {
         written.await?.remove(partition).unwrap_or_else(|| {
             Err(Error::Malformed {
                 what: what(),
-                reason: "the answer does not name the partition".to_owned(),
+                reason: "the response does not include the partition".to_owned(),
             })
         })
     }

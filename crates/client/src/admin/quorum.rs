@@ -113,7 +113,7 @@ impl Admin {
         };
         let check = |response: &AddRaftVoterResponse| {
             let message = response.error_message.as_deref();
-            let what = || format!("make node {node_id} a voter");
+            let what = || format!("add node {node_id} as a voter");
             Error::check(response.error_code, message, what)
         };
         let make = |_version| request.clone();
@@ -133,7 +133,7 @@ impl Admin {
         };
         let check = |response: &RemoveRaftVoterResponse| {
             let message = response.error_message.as_deref();
-            let what = || format!("take the vote from node {node_id}");
+            let what = || format!("remove voter {node_id}");
             Error::check(response.error_code, message, what)
         };
         let make = |_version| request.clone();

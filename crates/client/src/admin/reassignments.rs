@@ -138,7 +138,7 @@ impl Admin {
         let check = |response: &AlterPartitionReassignmentsResponse| {
             let message = response.error_message.as_deref();
             Error::check(response.error_code, message, || {
-                "move partitions".to_owned()
+                "reassign partitions".to_owned()
             })
         };
         let asked = self
@@ -152,7 +152,7 @@ impl Admin {
             for answer in &topic.partitions {
                 let partition = TopicPartition::new(&*topic.name, answer.partition_index);
                 let message = text(answer.error_message.as_ref());
-                let what = || format!("move {partition}");
+                let what = || format!("reassign {partition}");
                 // The answer to a repeated cancellation whose first answer was lost.
                 let stopped = ErrorCode::NoReassignmentInProgress;
                 let code = answered.code(answer.error_code, stopped);
@@ -177,7 +177,7 @@ impl Admin {
         };
         let check = |response: &ListPartitionReassignmentsResponse| {
             let message = response.error_message.as_deref();
-            let what = || "list partitions on the move".to_owned();
+            let what = || "list partition reassignments".to_owned();
             Error::check(response.error_code, message, what)
         };
         let response = self.order(request, check).await?.response;

@@ -179,7 +179,7 @@ impl Consumer {
                 return Ok(());
             }
             Err(error) if error.is_retriable() => {
-                tracing::debug!(%partition, %error, "will be fetched again");
+                tracing::debug!(%partition, %error, "fetch failed; retrying");
                 if error.code() == Some(ErrorCode::CorruptMessage) {
                     let since = *position.damaged_since.get_or_insert(now);
                     if now.duration_since(since) >= DAMAGED_WITHIN {
@@ -232,7 +232,10 @@ impl Consumer {
                     && known.is_none_or(|known| !known.has_leader() || known.leader == *node_id)
             };
             if !self.reading.positions.iter().any(is_asked_there) {
-                tracing::debug!(node_id, "silent and no longer the leader: given up");
+                tracing::debug!(
+                    node_id,
+                    "abandoning the fetch: the broker does not respond and is no longer the leader"
+                );
                 self.client.abandon(*node_id);
             }
         }
@@ -244,7 +247,7 @@ impl Consumer {
             Some(Reset::Earliest) => OffsetSpec::Earliest,
             Some(Reset::Latest) => OffsetSpec::Latest,
         };
-        tracing::warn!(%partition, %error, ?spec, "the position is out of range: starting elsewhere");
+        tracing::warn!(%partition, %error, ?spec, "the position is out of range; resetting the offset");
         let request_id = self.reading.next_request_id();
         if let Some(position) = self.reading.positions.get_mut(&partition) {
             position.is_resetting = true;

@@ -74,7 +74,7 @@ impl Reading {
         } else if !answer.records.is_empty() {
             return Err(Error::Malformed {
                 what: format!("fetch {partition} at offset {from}"),
-                reason: "the records end before the first batch does".to_owned(),
+                reason: "the record data ends before the first batch is complete".to_owned(),
             });
         }
         Ok(())

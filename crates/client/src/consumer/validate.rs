@@ -81,7 +81,7 @@ impl Consumer {
                 Ok(())
             }
             Err(error) if error.is_retriable() => {
-                tracing::debug!(%partition, %error, "will be validated again");
+                tracing::debug!(%partition, %error, "offset validation failed; retrying");
                 self.client.forget_topic(&partition.topic);
                 self.wants_refresh = true;
                 Ok(())
@@ -99,7 +99,7 @@ impl Consumer {
         if self.config.reset.is_none() {
             return Err(error);
         }
-        tracing::warn!(%partition, %error, "going on from there");
+        tracing::warn!(%partition, %error, "log truncation detected; resuming at the divergent offset");
         self.reading.assign(partition, place);
         Ok(())
     }
@@ -158,10 +158,10 @@ async fn epoch_end(
     let response = connection.request_version(&request, version).await?;
     let mut answers = response.topics.iter().flat_map(|topic| &topic.partitions);
     let answer = answers.find(|answer| answer.partition == key.partition);
-    let what = || format!("where epoch {leader_epoch} of {key} ends");
+    let what = || format!("end offset of leader epoch {leader_epoch} of {key}");
     let answer = answer.ok_or_else(|| Error::Malformed {
         what: what(),
-        reason: "the answer lacks the partition".to_owned(),
+        reason: "the response does not include the partition".to_owned(),
     })?;
     Error::check(answer.error_code, None, what)?;
     Ok((answer.leader_epoch, answer.end_offset))

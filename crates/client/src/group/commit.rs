@@ -94,7 +94,7 @@ impl Committer {
                     Ok(identity) => self.try_once(identity, &offsets).await,
                     Err(NoCommitter::Lost) => Err(self.not_now("the partitions were lost")),
                     Err(NoCommitter::NotYet) => {
-                        Err(self.not_now("the group has not taken the member in yet"))
+                        Err(self.not_now("the member has not joined the group yet"))
                     }
                 }
             };
@@ -112,7 +112,7 @@ impl Committer {
             if committer == Err(NoCommitter::Lost) || !may_help(&error) {
                 return Err(error.into());
             }
-            tracing::debug!(group = self.group_id, %error, "will be committed again");
+            tracing::debug!(group = self.group_id, %error, "offset commit failed; retrying");
             match error.code() {
                 Some(ErrorCode::UnknownTopicId) => {
                     // If no topic was deleted, the coordinator has not heard of a new one yet.
@@ -184,7 +184,7 @@ impl Committer {
         let names: BTreeSet<Arc<str>> = offsets.keys().map(|key| Arc::clone(&key.topic)).collect();
         let names: Vec<&str> = names.iter().map(|name| &**name).collect();
         if let Err(error) = self.client.refresh(&names, false).await {
-            tracing::debug!(%error, "topics will be looked up again");
+            tracing::debug!(%error, "topic metadata lookup failed; retrying");
             return;
         }
         let cluster = self.client.cluster();

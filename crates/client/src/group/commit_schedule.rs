@@ -107,7 +107,8 @@ impl GroupConsumer {
             match timeout_at(deadline, self.work.next()).await {
                 Ok(Some(done)) => {
                     if let Err(error) = self.on_done(done) {
-                        tracing::debug!(%error, "the next poll will meet it again");
+                        tracing::debug!(%error, "background request failed; the next poll will \
+                                                 encounter the error again");
                     }
                 }
                 Ok(None) => return Ok(()),
@@ -145,7 +146,7 @@ impl GroupConsumer {
         }
         let deadline = deadline.min(Instant::now() + RENEW_WITHIN);
         if let Err(error) = self.commit_now(positions, deadline).await {
-            tracing::debug!(%error, "offsets were not committed again");
+            tracing::debug!(%error, "renewing the committed offsets failed");
         }
         Ok(())
     }

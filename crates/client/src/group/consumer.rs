@@ -268,7 +268,7 @@ impl GroupConsumer {
                     Ok(_) => {}
                     // The driver looks the topic up, and tells the group if it was deleted.
                     Err(error) if is_gone(&error) => {
-                        tracing::debug!(%error, "topics are looked up anew");
+                        tracing::debug!(%error, "refreshing topic metadata");
                         self.orders.send_modify(|orders| orders.refresh_count += 1);
                         sleep_until(until.min(now + self.client.config().retry_backoff)).await;
                     }

@@ -129,7 +129,7 @@ impl Driver {
         if until <= now {
             tracing::warn!(
                 group = self.config.group_id,
-                "no poll within max.poll.interval.ms: leaving the group until there is one"
+                "max.poll.interval.ms exceeded; leaving the group until the next poll"
             );
             self.member.on_poll_expired(self.moment(now));
             return now + FAR;
@@ -169,7 +169,7 @@ impl Driver {
                 self.notice_topics(now);
             }
             Err(error) if error.is_retriable() => {
-                tracing::debug!(group = self.config.group_id, %error, "will be asked again");
+                tracing::debug!(group = self.config.group_id, %error, "group request failed; retrying");
                 let mut trouble = self.shared.trouble.lock();
                 let since = trouble.take().map_or(now, |(since, _)| since);
                 *trouble = Some((since, error));
@@ -245,7 +245,7 @@ impl Driver {
                 self.member.on_topics(self.moment(now), &self.known);
             }
             Err(error) => {
-                tracing::debug!(group = self.config.group_id, %error, "topics will be looked up again");
+                tracing::debug!(group = self.config.group_id, %error, "topic metadata lookup failed; retrying");
                 return now + LOOK_AGAIN;
             }
         }

@@ -56,13 +56,13 @@ impl GroupConsumer {
         let view = self.view.borrow();
         let identity = match view.committer(self.loss_count) {
             _ if self.unsent.is_overtaken => {
-                Err("partitions have moved since the records were read")
+                Err("partitions were reassigned after the records were read")
             }
             Ok(identity) => Ok(identity),
             // There is nothing to commit, so no request is sent.
             Err(_) if offsets.is_empty() && !had_records => Ok(&view.identity),
             Err(NoCommitter::Lost) => Err("the partitions were lost"),
-            Err(NoCommitter::NotYet) => Err("the group has not taken the member in yet"),
+            Err(NoCommitter::NotYet) => Err("the member has not joined the group yet"),
         };
         GroupOffsets {
             group_id: self.config.group_id.clone(),

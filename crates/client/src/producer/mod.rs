@@ -148,7 +148,7 @@ impl Producer {
             }
             Ok(Err(_closed)) => Err(Error::Closed),
             Err(_elapsed) => Err(Error::TimedOut {
-                what: "wait for room in the producer's buffer".to_owned(),
+                what: "wait for space in the producer's buffer (buffer.memory)".to_owned(),
                 after: allowed,
                 last: None,
             }),

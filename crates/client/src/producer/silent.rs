@@ -73,7 +73,11 @@ impl Sender {
                 false => partitions.len(),
             };
             if moved_count >= enough {
-                tracing::debug!(node_id, "silent and no longer the leader: given up");
+                tracing::debug!(
+                    node_id,
+                    "abandoning produce requests: the broker does not respond and is no longer \
+                     the leader"
+                );
                 if let Some(connection) = self.routes.connection(node_id) {
                     client.doubt(&connection.address, Doubt::Silent);
                     connection.close();

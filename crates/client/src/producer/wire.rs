@@ -210,7 +210,7 @@ impl<'a> Answers<'a> {
         let found = self.by_id.get(&(topic.id, index));
         let Some(answer) = found.or_else(|| self.by_name.get(&(&*topic.name, index))) else {
             return Err(Error::Malformed {
-                what: "answer to Produce".to_owned(),
+                what: "response to Produce".to_owned(),
                 reason: format!("{}-{index} is missing", topic.name),
             });
         };

@@ -16,18 +16,21 @@ pub enum TransactionError {
     #[error("the transaction must be aborted: {0}")]
     MustAbort(Error),
     /// The coordinator has not confirmed the commit, and may have carried it out.
-    #[error("the transaction may be committed or not, commit again to learn which: {0}")]
+    #[error("the outcome of the commit is unknown; retry the commit to find out: {0}")]
     CommitUnknown(Error),
     /// Another producer has taken the transactional id, or the transaction has timed out. It is not committed.
     #[error(
-        "the producer is fenced, by a newer one with its id or by the transaction's timeout: {0}"
+        "the producer was fenced by a newer producer with the same transactional id, or by the \
+         transaction timeout: {0}"
     )]
     Fenced(Error),
     /// The producer cannot go on, for example without permission. The transaction is not committed.
-    #[error("the producer cannot go on: {0}")]
+    #[error("the producer cannot continue: {0}")]
     Failed(Error),
     /// The answer to a commit was lost, and the coordinator no longer answers this producer.
-    #[error("the transaction may be committed or not, and the coordinator no longer tells: {0}")]
+    #[error(
+        "the outcome of the commit is unknown, and the coordinator can no longer report it: {0}"
+    )]
     OutcomeLost(Error),
     /// The application has made a call out of order. Nothing has changed.
     #[error("cannot {call}: {state}")]

@@ -146,10 +146,16 @@ impl Transaction {
             Phase::Open => wrong("a transaction is open"),
             Phase::Doomed(cause) => TransactionError::MustAbort(cause.clone()),
             Phase::Ending(Outcome::Commit) | Phase::Bumping(Outcome::Commit) => {
-                TransactionError::CommitUnknown(not_done(call, "a commit has no answer yet"))
+                TransactionError::CommitUnknown(not_done(
+                    call,
+                    "a commit is still waiting for its response",
+                ))
             }
             Phase::Ending(Outcome::Abort) | Phase::Bumping(Outcome::Abort) => {
-                TransactionError::MustAbort(not_done(call, "the coordinator owes an answer"))
+                TransactionError::MustAbort(not_done(
+                    call,
+                    "an abort is still waiting for the coordinator's response",
+                ))
             }
             Phase::Finished(error) => error.clone(),
         }

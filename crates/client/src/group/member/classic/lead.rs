@@ -30,7 +30,7 @@ impl Classic {
         is_done: bool,
     ) -> Step {
         let Some(assignor) = self.assignor else {
-            return self.fail_with("no protocol was chosen");
+            return self.fail_with("the coordinator selected no assignor");
         };
         let counts = self.counts(&all_topics(members));
         let rejoin_by = now + self.config.session_timeout;
@@ -83,7 +83,7 @@ impl Classic {
 /// A member's subscription. One that cannot be decoded counts as empty.
 fn subscription(metadata: &Bytes) -> Subscription {
     Subscription::decode(metadata).unwrap_or_else(|error| {
-        tracing::warn!(%error, "a member's subscription cannot be read");
+        tracing::warn!(%error, "a member's subscription cannot be decoded");
         Subscription::default()
     })
 }

@@ -339,7 +339,10 @@ impl Classic {
         };
         let names: BTreeSet<_> = assigned_counts.keys().cloned().collect();
         if self.counts(&names) != *assigned_counts {
-            tracing::info!(group = self.config.group_id, "partitions have come or gone");
+            tracing::info!(
+                group = self.config.group_id,
+                "partition counts changed; rejoining the group"
+            );
             self.wants_rejoin = true;
         }
     }
@@ -368,7 +371,8 @@ impl Classic {
 
     pub(super) fn on_poll_expired(&mut self, _now: Moment) {
         self.lose_all();
-        self.phase = Phase::Leave("the application has not polled in time".to_owned());
+        self.phase =
+            Phase::Leave("the application did not poll within max.poll.interval.ms".to_owned());
     }
 
     pub(super) fn is_active(&self) -> bool {
