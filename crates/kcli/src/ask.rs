@@ -13,7 +13,7 @@ pub(crate) async fn confirm(what: &str, interrupt: &CancellationToken) -> Result
     if !io::stdin().is_terminal() {
         let message = format!("{what}: not confirmed, nothing was done");
         return Err(Failure::new(Exit::NotConfirmed, message)
-            .hint("there is no terminal to ask on; to go ahead, add --yes"));
+            .hint("there is no terminal to ask for confirmation; to proceed, add --yes"));
     }
     write!(
         io::stderr().lock(),

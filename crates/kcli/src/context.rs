@@ -147,11 +147,10 @@ impl Context {
     async fn with_password(&self) -> Result<Security> {
         let mut security = self.security.clone();
         if let Some(user) = security.lacks_password_of() {
-            let typed = self.ask_password(&format!("password of {user}")).await?;
+            let typed = self.ask_password(&format!("password for {user}")).await?;
             let password = typed.ok_or_else(|| {
-                Failure::usage(format!("the password of {user} is missing")).hint(
-                    "set KCLI_SASL_PASSWORD, or sasl.password in the file of --command-config",
-                )
+                Failure::usage(format!("the password of {user} is missing"))
+                    .hint("set KCLI_SASL_PASSWORD, or sasl.password in the --command-config file")
             })?;
             security.set("sasl.password", &password)?;
         }

@@ -11,13 +11,13 @@ use crate::output::note;
 /// Warns the user: what does not work, and what to do.
 pub(crate) fn tell(silent: &Silent) {
     note(&format!(
-        "warning: the controllers do not answer, and while they do not, {LOSS}"
+        "warning: the controllers are not responding; until they do, {LOSS}"
     ));
     match silent.brokers.as_slice() {
         [] => note(&format!("  hint: {REMEDY}")),
         silent => silent.iter().for_each(|id| {
             note(&format!(
-                "  hint: broker {id} does not answer either: start it again"
+                "  hint: broker {id} is not responding either: restart it"
             ));
         }),
     }

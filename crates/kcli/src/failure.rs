@@ -15,7 +15,7 @@ pub(crate) type Result<T = (), E = Failure> = std::result::Result<T, E>;
 const NO_MAJORITY: &str = "a majority of the controllers may be down: see `kcli cluster health`";
 
 const UNACKNOWLEDGED: &str =
-    "a replica that should have the event may be down: see `kcli cluster health`";
+    "a replica that must acknowledge the record may be down: see `kcli cluster health`";
 
 /// A failure, with everything that a person or a script needs to act on it.
 #[derive(Debug, Clone)]
@@ -160,7 +160,7 @@ fn message_of(error: &Error) -> String {
     }
     let cause = cause.map(|cause| format!(", last error: {cause}"));
     let cause = cause.unwrap_or_default();
-    format!("{what}: no success within {} ms{cause}", after.as_millis())
+    format!("{what}: timed out after {} ms{cause}", after.as_millis())
 }
 
 /// Requests that only the active controller answers. Brokers forward them and wait.
@@ -240,7 +240,7 @@ fn hints_of(error: &Error) -> Vec<String> {
     match error {
         Error::Unsupported {
             api: "Metadata", ..
-        } => vec!["this may be a controller's port; give the address of a broker".to_owned()],
+        } => vec!["this may be a controller's port; specify the address of a broker".to_owned()],
         Error::BootstrapUnreachable { .. } => vec![
             "is the broker running, and is this its address? Set it with -b HOST:PORT or \
              KCLI_BOOTSTRAP_SERVER"
@@ -252,14 +252,14 @@ fn hints_of(error: &Error) -> Vec<String> {
             attempt,
         } => {
             let trouble = if attempt.is_name_unknown {
-                "does not resolve here"
+                "does not resolve on this machine"
             } else {
-                "cannot be connected to from here"
+                "is unreachable from this machine"
             };
             vec![
                 format!(
-                    "bootstrap {bootstrap} answered, but broker {node_id} advertises {}, which \
-                     {trouble}",
+                    "bootstrap server {bootstrap} responded, but broker {node_id} advertises {}, \
+                     which {trouble}",
                     attempt.address
                 ),
                 "see `kcli debug listeners`, and set advertised.listeners on that broker"
@@ -283,18 +283,21 @@ fn hints_of(error: &Error) -> Vec<String> {
         Error::UnknownBroker { .. } => vec!["see `kcli broker list`".to_owned()],
         // This error comes from reading a log, so the connection itself is fine.
         Error::Malformed { what, .. } if what.starts_with("batch at offset ") => vec![
-            "the event is damaged on the broker's disk: `kcli audit TOPIC` compares the replicas"
+            "the record batch is corrupt on the broker's disk: `kcli audit TOPIC` compares the \
+             replicas"
                 .to_owned(),
-            "to go on behind it: `--offset N`, or `kcli group reset GROUP --to N --topics TOPIC:PARTITION`"
+            "to skip it, use `--offset N` or `kcli group reset GROUP --to N --topics \
+             TOPIC:PARTITION`"
                 .to_owned(),
         ],
         Error::Malformed { .. } => vec![
-            "is this a Kafka listener? A TLS port or another service answers bytes like these"
+            "check that this is a Kafka listener: a TLS port or another service sends such \
+             responses"
                 .to_owned(),
         ],
         Error::Refused(refusal) => hint_of_code(refusal.error_code()).into_iter().collect(),
         Error::NothingCommitted { .. } => vec![
-            "--from-beginning, or -X auto.offset.reset=latest, says where such a group begins"
+            "set the start position with --from-beginning or -X auto.offset.reset=latest"
                 .to_owned(),
         ],
         _ => Vec::new(),
@@ -307,60 +310,67 @@ fn hint_of_code(code: Option<ErrorCode>) -> Option<String> {
         E::UnknownTopicOrPartition => "see `kcli topic list`",
         E::TopicAlreadyExists => "to accept an existing topic, add --if-not-exists",
         E::NotEnoughReplicas | E::NotEnoughReplicasAfterAppend => {
-            "fewer replicas are in sync than min.insync.replicas asks for: see `kcli topic \
-             describe` for the ISR and `kcli broker list` for who is missing"
+            "fewer replicas are in sync than min.insync.replicas requires: see `kcli topic \
+             describe` for the ISR and `kcli broker list` for brokers that are down"
         }
         E::MessageTooLarge => {
-            "raise max.message.bytes of the topic (`kcli config set topic/NAME \
-             max.message.bytes=…`) or send smaller events"
+            "raise the topic's max.message.bytes (`kcli config set topic/NAME \
+             max.message.bytes=…`) or send smaller records"
         }
         E::TopicDeletionDisabled => "the brokers run with delete.topic.enable=false",
         E::UnsupportedVersion => {
-            "the broker is too old for this, or it is switched off: see `kcli cluster features`"
+            "the broker is too old for this feature, or the feature is disabled: see `kcli \
+             cluster features`"
         }
         E::InconsistentGroupProtocol => {
-            "its members have other assignors or another protocol: see `kcli group describe`, and \
-             set -X partition.assignment.strategy or --group-protocol"
+            "the group's members use other assignors or another protocol: see `kcli group \
+             describe`, and set -X partition.assignment.strategy or --group-protocol"
         }
         E::SecurityDisabled => {
-            "the brokers keep no rules: set authorizer.class.name in their files first"
+            "ACLs are disabled: set authorizer.class.name in the brokers' configuration files"
         }
         E::TopicAuthorizationFailed
         | E::GroupAuthorizationFailed
         | E::ClusterAuthorizationFailed
         | E::TransactionalIdAuthorizationFailed => {
-            "no rule allows it to this user: `kcli acl explain`, as a user who may see rules, says why"
+            "no ACL allows this user the operation: to see why, run `kcli acl explain` as a user \
+             who may describe ACLs"
         }
         E::DelegationTokenAuthDisabled => {
-            "the cluster has no tokens: set delegation.token.secret.key, the same for all nodes, in their files first"
+            "delegation tokens are disabled: set delegation.token.secret.key to the same value in \
+             the configuration file of every node"
         }
         E::DelegationTokenRequestNotAllowed => {
-            "tokens are for those who have logged in, and not with a token: name a listener that asks for a login with \
-             -b, and the user with --command-config"
+            "delegation token requests require a user who has authenticated, and not with a \
+             token: specify a SASL or mTLS listener with -b, and the credentials with \
+             --command-config"
         }
         E::DelegationTokenAuthorizationFailed => {
-            "a token for another user needs a rule: `kcli acl create YOU create-tokens user OWNER`"
+            "creating a token for another user requires an ACL: `kcli acl create YOU \
+             create-tokens user OWNER`"
         }
-        E::DelegationTokenOwnerMismatch => "only its owner and its renewers may",
-        E::DelegationTokenExpired => {
-            "a token that has ended cannot be renewed: see `kcli token create`"
+        E::DelegationTokenOwnerMismatch => {
+            "only the token's owner and its renewers may renew or expire it"
         }
+        E::DelegationTokenExpired => "an expired token cannot be renewed: see `kcli token create`",
         E::InvalidSessionTimeout => {
-            "the brokers take from group.min.session.timeout.ms to group.max.session.timeout.ms"
+            "the session timeout must be between the brokers' group.min.session.timeout.ms and \
+             group.max.session.timeout.ms"
         }
         E::GroupMaxSizeReached => "the brokers' group.max.size allows no more members",
-        E::FencedInstanceId => "another member has come with the same --group-instance-id",
+        E::FencedInstanceId => "another member joined with the same --group-instance-id",
         E::UnreleasedInstanceId => {
             "another member has this --group-instance-id until it leaves or its session times out"
         }
         E::InvalidTransactionTimeout => {
-            "the brokers take up to transaction.max.timeout.ms: set --transaction-timeout below it"
+            "the transaction timeout exceeds the brokers' transaction.max.timeout.ms: lower \
+             --transaction-timeout"
         }
         E::ProducerFenced | E::InvalidProducerEpoch | E::InvalidTxnState => {
-            "another producer has taken the transactional id, or the transaction was aborted: by its timeout, or by \
-             `kcli txn abort`"
+            "another producer is using the transactional id, or the transaction was aborted by \
+             its timeout or by `kcli txn abort`"
         }
-        E::UnsupportedAssignor => "brokers know the group.remote.assignor uniform and range",
+        E::UnsupportedAssignor => "the brokers support uniform and range for group.remote.assignor",
         _ => return None,
     };
     Some(hint.to_owned())
@@ -395,7 +405,7 @@ mod tests {
         };
         let silent = timed_out("CreateTopics to h:1", 5000, None);
         let failure = Failure::from(timed_out("CreateTopics", 30_000, Some(silent)));
-        assert_eq!(failure.message, "CreateTopics: no success within 30000 ms");
+        assert_eq!(failure.message, "CreateTopics: timed out after 30000 ms");
         assert_eq!(failure.hints.len(), 2, "{:?}", failure.hints);
         assert_eq!(failure.hints[0], NO_MAJORITY);
         let produced = Failure::from(timed_out("Produce to h:1", 5000, None));

@@ -141,7 +141,7 @@ pub(crate) fn parse_format(text: &str) -> Result<Format, String> {
                 "-o is --output here. Did you mean --offset {other}?"
             ));
         }
-        _ => return Err("know table, wide, json, jsonl, yaml, csv and name".to_owned()),
+        _ => return Err("expected table, wide, json, jsonl, yaml, csv or name".to_owned()),
     })
 }
 

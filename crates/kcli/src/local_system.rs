@@ -21,7 +21,7 @@ impl System for LocalSystem {
     fn file(&self, path: &Path) -> Result<Vec<u8>, String> {
         let bytes =
             text_file::read_within(path, FILE_BYTES_MAX).map_err(|error| error.to_string())?;
-        bytes.ok_or_else(|| format!("it has more than {FILE_BYTES_MAX} bytes"))
+        bytes.ok_or_else(|| format!("the file is larger than {FILE_BYTES_MAX} bytes"))
     }
 
     fn real_path(&self, path: &Path) -> Option<PathBuf> {

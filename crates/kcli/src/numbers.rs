@@ -4,7 +4,7 @@ pub(crate) use inspect::numbers::natural;
 
 /// Parses a partition, for clap.
 pub(crate) fn partition(text: &str) -> Result<i32, String> {
-    natural(text.trim()).ok_or_else(|| "partitions are numbers from 0 on".to_owned())
+    natural(text.trim()).ok_or_else(|| "expected a partition number, 0 or greater".to_owned())
 }
 
 #[cfg(test)]

@@ -48,8 +48,8 @@ fn split(text: &str) -> Option<(&str, &str)> {
 fn point(text: &str, now_ms: TimestampMs) -> Result<Point, String> {
     let error = || {
         format!(
-            "{text:?} is no offset: write start, end, 42, -10 (ten before the end), +10 (ten after \
-             the start), @TIME, 10:20 or :end. See `kcli help offsets`"
+            "{text:?} is not an offset: expected start, end, 42, -10 (ten before the end), +10 \
+             (ten after the start), @TIME, 10:20 or :end. See `kcli help offsets`"
         )
     };
     let count = |digits: &str| numbers::natural(digits).ok_or_else(error);

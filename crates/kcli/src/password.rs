@@ -70,7 +70,7 @@ impl Drop for Silent {
     fn drop(&mut self) {
         let restored = tcsetattr(&self.terminal, OptionalActions::Now, &self.before);
         if restored.is_err() {
-            note("note: the terminal may not show what is typed: `stty echo` changes that");
+            note("note: terminal echo may still be off; `stty echo` restores it");
         }
     }
 }

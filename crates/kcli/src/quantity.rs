@@ -80,7 +80,8 @@ pub(crate) fn config_value(key: &str, text: &str) -> Result<String, String> {
                 return as_it_is();
             };
             let ms = whole_ms(time).filter(|ms| ms.is_multiple_of(unit_ms));
-            let ms = ms.ok_or_else(|| format!("{key}={text}: {key} counts whole units only"))?;
+            let ms = ms
+                .ok_or_else(|| format!("{key}={text}: {key} must be a whole number of its unit"))?;
             Ok((ms / unit_ms).to_string())
         }
     }
@@ -121,7 +122,9 @@ pub(crate) fn bytes(text: &str) -> Option<u64> {
 /// A sentence with examples.
 pub(crate) fn size_argument(text: &str) -> Result<usize, String> {
     let size = bytes(text).and_then(|size| usize::try_from(size).ok());
-    size.ok_or_else(|| format!("{text:?} is no size: write 1000, 100KiB or 1MiB"))
+    size.ok_or_else(|| {
+        format!("{text:?} is not a size: expected a value such as 1000, 100KiB or 1MiB")
+    })
 }
 
 /// A number of bytes with a unit: `74.9GiB`, `1GiB`.

@@ -4,13 +4,12 @@ use crate::failure::Failure;
 
 /// The answer to `--broker-list`.
 pub(crate) fn broker_list(servers: &str) -> Failure {
-    Failure::usage("--broker-list is gone from Kafka's tools since 4.0").hint(format!(
-        "write --bootstrap-server {servers}, or -b {servers}"
-    ))
+    Failure::usage("--broker-list was removed from Kafka's tools in 4.0")
+        .hint(format!("use --bootstrap-server {servers}, or -b {servers}"))
 }
 
 /// The answer to `--zookeeper`.
 pub(crate) fn zookeeper() -> Failure {
-    Failure::usage("--zookeeper: there is no ZooKeeper any more")
-        .hint("write --bootstrap-server with the address of a broker, usually port 9092")
+    Failure::usage("--zookeeper is not supported: Kafka's tools no longer use ZooKeeper")
+        .hint("use --bootstrap-server with the address of a broker, usually port 9092")
 }

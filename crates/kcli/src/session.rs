@@ -80,6 +80,6 @@ pub(crate) fn start_log(verbose: u8) {
         .with_ansi(std::io::stderr().is_terminal())
         .try_init();
     if started.is_err() {
-        note("warning: the log could not be started");
+        note("warning: logging could not be initialized");
     }
 }

@@ -100,7 +100,7 @@ impl Sources {
                 ));
                 Err(failure
                     .at(origin)
-                    .hint("remove it, or give kcli a file of its own"))
+                    .hint("remove it, or use a separate properties file for kcli"))
             },
         )
     }
@@ -153,10 +153,8 @@ impl Sources {
         });
         let timeout = self.timeout_flag.or(parsed.transpose()?);
         match timeout {
-            Some(Duration::ZERO) => {
-                Err(Failure::usage("a timeout of 0 leaves no time for anything")
-                    .hint("write how long the command may take: --timeout 30s"))
-            }
+            Some(Duration::ZERO) => Err(Failure::usage("the timeout must be greater than 0")
+                .hint("specify how long the command may take, for example --timeout 30s")),
             timeout => Ok(timeout),
         }
     }
@@ -220,7 +218,7 @@ impl Sources {
         for pair in &global.settings {
             let (key, value) = pair.split_once('=').ok_or_else(|| {
                 Failure::usage(format!(
-                    "-X {pair}: write KEY=VALUE, for example -X linger.ms=50"
+                    "-X {pair}: expected KEY=VALUE, for example -X linger.ms=50"
                 ))
             })?;
             self.add(key.trim(), value.trim(), "-X", false);
@@ -360,10 +358,7 @@ mod tests {
         };
         let failure = sources.timeout().expect_err("refused");
         assert_eq!(failure.exit, crate::exit::Exit::Usage);
-        assert_eq!(
-            failure.message,
-            "a timeout of 0 leaves no time for anything"
-        );
+        assert_eq!(failure.message, "the timeout must be greater than 0");
     }
 
     #[test]

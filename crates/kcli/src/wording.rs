@@ -11,6 +11,6 @@ pub(crate) fn known_state(states: &[&str], text: &str) -> Result<String, String>
     let known = states.iter().find(|name| name.eq_ignore_ascii_case(&plain));
     known.map(|name| (*name).to_owned()).ok_or_else(|| {
         let all: Vec<_> = states.iter().map(|name| name.to_lowercase()).collect();
-        format!("know {}", all.join(", "))
+        format!("expected one of: {}", all.join(", "))
     })
 }

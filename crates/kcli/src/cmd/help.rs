@@ -39,7 +39,7 @@ fn command_help(words: &[&str], mut tree: clap::Command) -> Result<String> {
         command = found.ok_or_else(|| {
             let pages = ["exit-codes", "format", "offsets"];
             let known = known.iter().map(String::as_str).chain(pages);
-            Failure::usage(format!("no command or page {word:?}"))
+            Failure::usage(format!("there is no command or help page {word:?}"))
                 .hint_if(did_you_mean(word, known))
         })?;
     }

@@ -18,7 +18,7 @@ use crate::cmd::acl::check;
 use crate::failure::{Failure, Result};
 use crate::output::{note, print_text};
 
-/// List, add and remove rules of who may do what.
+/// List, add and remove ACLs.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-acls")]
 struct Options {
@@ -30,22 +30,22 @@ struct Options {
     resources: Resources,
     #[command(flatten)]
     whose: Whose,
-    /// With --list, only the rules about this principal
+    /// With --list, show only the ACLs of this principal
     #[arg(long, value_name = "TYPE:NAME", requires = "list")]
     principal: Vec<String>,
-    /// What: Read, Write, Create, Delete, Alter, Describe … or All, as often as needed
+    /// The operation: Read, Write, Create, Delete, Alter, Describe … or All; may be repeated
     #[arg(long, value_name = "OPERATION", default_value = "All")]
     operation: Vec<String>,
-    /// All that a producer needs on --topic and --transactional-id
+    /// The ACLs that a producer needs on --topic and --transactional-id
     #[arg(long, conflicts_with_all = ["operation", "deny_principal"])]
     producer: bool,
-    /// All that a consumer needs on --topic and --group
+    /// The ACLs that a consumer needs on --topic and --group
     #[arg(long, conflicts_with_all = ["operation", "deny_principal"])]
     consumer: bool,
-    /// With --producer, writing without duplicates, too
+    /// With --producer, also allow idempotent writes
     #[arg(long, requires = "producer")]
     idempotent: bool,
-    /// Remove without asking
+    /// Remove ACLs without asking for confirmation
     #[arg(long)]
     force: bool,
 }
@@ -53,56 +53,56 @@ struct Options {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct Action {
-    /// Show rules
+    /// List ACLs
     #[arg(long)]
     list: bool,
-    /// Add rules
+    /// Add ACLs
     #[arg(long)]
     add: bool,
-    /// Remove rules
+    /// Remove ACLs
     #[arg(long)]
     remove: bool,
 }
 
-/// What the rules are about.
+/// The resources that the ACLs apply to.
 #[derive(Debug, Args)]
 struct Resources {
-    /// A topic, or '*'
+    /// A topic, or '*' for all
     #[arg(long)]
     topic: Vec<String>,
-    /// A group of consumers, or '*'
+    /// A consumer group, or '*' for all
     #[arg(long)]
     group: Vec<String>,
-    /// The cluster itself
+    /// The cluster resource
     #[arg(long = "cluster")]
     is_cluster: bool,
-    /// The id of a producer's transactions, or '*'
+    /// A transactional ID, or '*' for all
     #[arg(long, value_name = "ID")]
     transactional_id: Vec<String>,
-    /// A delegation token, or '*'
+    /// A delegation token, or '*' for all
     #[arg(long, value_name = "TOKEN")]
     delegation_token: Vec<String>,
-    /// A user, as the owner of tokens
+    /// A user, as the owner of delegation tokens
     #[arg(long, value_name = "TYPE:NAME")]
     user_principal: Vec<String>,
-    /// literal, prefixed, or to find rules: any, match
+    /// The pattern type: literal or prefixed; with --list or --remove, also any or match
     #[arg(long, value_name = "TYPE", default_value = "literal")]
     resource_pattern_type: String,
 }
 
-/// Whom the rules are about.
+/// The principals and hosts that the ACLs apply to.
 #[derive(Debug, Args)]
 struct Whose {
-    /// Who may: User:alice
+    /// A principal to allow, such as User:alice
     #[arg(long, value_name = "TYPE:NAME")]
     allow_principal: Vec<String>,
-    /// Who may not
+    /// A principal to deny
     #[arg(long, value_name = "TYPE:NAME")]
     deny_principal: Vec<String>,
-    /// From where they may
+    /// A host from which the --allow-principal principals are allowed
     #[arg(long, value_name = "ADDRESS", requires = "allow_principal")]
     allow_host: Vec<String>,
-    /// From where they may not
+    /// A host from which the --deny-principal principals are denied
     #[arg(long, value_name = "ADDRESS", requires = "deny_principal")]
     deny_host: Vec<String>,
 }
@@ -193,10 +193,10 @@ impl Options {
         }
         if !self.force {
             rules.iter().for_each(|rule| note(&rule.to_string()));
-            let what = format!("remove {} rules", rules.len());
+            let what = format!("remove {} ACLs", rules.len());
             let asked = ask::confirm(&what, &CancellationToken::new()).await;
             asked.map_err(|failure| Failure {
-                hints: vec!["--force removes them unasked".to_owned()],
+                hints: vec!["--force removes them without confirmation".to_owned()],
                 ..failure
             })?;
         }
@@ -214,7 +214,7 @@ impl Options {
         let Matching::Name(Some(pattern)) = self.resources.matching()? else {
             return match self.action.add || !self.whose.is_empty() {
                 true => Err(Failure::usage(
-                    "--resource-pattern-type: a rule is literal or prefixed",
+                    "--resource-pattern-type: an ACL must be literal or prefixed",
                 )),
                 false => Ok(Vec::new()),
             };
@@ -247,7 +247,7 @@ impl Options {
         let resources = self.resources.all();
         if resources.is_empty() {
             return Err(Failure::usage(
-                "about what? Write --topic, --group, --cluster or another resource",
+                "no resource specified: add --topic, --group, --cluster or another resource",
             ));
         }
         if !self.producer && !self.consumer {
@@ -286,12 +286,11 @@ impl Options {
             }
             if operations.is_empty() {
                 let message = format!(
-                    "--producer and --consumer need nothing on a {}",
+                    "--producer and --consumer imply no operations on a {}",
                     kind.word().to_lowercase()
                 );
-                return Err(
-                    Failure::usage(message).hint("write --operation for it, in a call of its own")
-                );
+                return Err(Failure::usage(message)
+                    .hint("add its ACLs in a separate command, with --operation"));
             }
             rights.push(((kind, name), operations));
         }
@@ -330,7 +329,7 @@ impl Resources {
             other => match PatternKind::parse(other) {
                 Some(pattern) => Ok(Matching::Name(Some(pattern))),
                 None => Err(Failure::usage(format!(
-                    "--resource-pattern-type {other}: know literal, prefixed, any and match"
+                    "--resource-pattern-type {other}: expected literal, prefixed, any or match"
                 ))),
             },
         }
@@ -385,7 +384,7 @@ fn principal(text: &str) -> Result<Principal> {
     Principal::parse(text).ok_or_else(|| {
         let message =
             format!("expected a string in format principalType:principalName but got {text}");
-        Failure::usage(message).hint(format!("write User:{text}"))
+        Failure::usage(message).hint(format!("specify User:{text}"))
     })
 }
 

@@ -12,7 +12,7 @@ use super::{node, options};
 use crate::failure::Result;
 use crate::output::print_text;
 
-/// Which requests each broker understands, in which versions.
+/// Show the API versions that each broker supports.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-broker-api-versions")]
 struct Options {

@@ -35,7 +35,7 @@ pub(super) fn words(typed: &[String], options: &[(&str, Option<String>)]) -> Res
             words.push(format!("--command-property={key}={value}").into());
         } else {
             note(&format!(
-                "note: {key} is passed over: kcli's client has no such setting"
+                "note: {key} is ignored: kcli's client has no such setting"
             ));
         }
     }
@@ -50,7 +50,7 @@ pub(super) fn known(option: &str, property: &str, keys: &[&str]) -> Option<OsStr
         return Some(format!("--{option}={property}").into());
     }
     note(&format!(
-        "note: --{option} {key} is passed over: know {}",
+        "note: --{option} {key} is ignored; available: {}",
         keys.join(", ")
     ));
     None
@@ -88,7 +88,7 @@ pub(super) fn place(bootstrap_server: &str, command_config: Option<&PathBuf>) ->
     words
 }
 
-/// A command of kcli's with what every command takes.
+/// A kcli command together with the global options.
 #[derive(Debug, Parser)]
 pub(super) struct Own<T: Args> {
     #[command(flatten)]

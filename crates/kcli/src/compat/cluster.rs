@@ -20,13 +20,13 @@ const TRY_EVERY: Duration = Duration::from_millis(200);
 /// Waiting that takes longer is told.
 const TOLD_AFTER: Duration = Duration::from_secs(3);
 
-/// The options with which each of the tools is told where the cluster is.
+/// The connection options that the tools share.
 #[derive(Debug, Args)]
 pub(super) struct Cluster {
-    /// Where to find the cluster, several with commas
+    /// The bootstrap servers, separated by commas
     #[arg(long, value_name = "HOST:PORT", required = true)]
     pub(super) bootstrap_server: String,
-    /// A properties file for the client
+    /// A properties file with client configs
     #[arg(long, value_name = "FILE")]
     pub(super) command_config: Option<PathBuf>,
 }
@@ -56,17 +56,17 @@ impl Cluster {
 /// As [`Cluster`], for the tools that can talk to the controllers while no broker is up.
 #[derive(Debug, Args)]
 pub(super) struct BrokersOrControllers {
-    /// Where to find brokers, several with commas
+    /// The bootstrap servers, separated by commas
     #[arg(
         long,
         value_name = "HOST:PORT",
         required_unless_present = "bootstrap_controller"
     )]
     bootstrap_server: Option<String>,
-    /// Where to find controllers, several with commas
+    /// The bootstrap controllers, separated by commas
     #[arg(long, value_name = "HOST:PORT", conflicts_with = "bootstrap_server")]
     bootstrap_controller: Option<String>,
-    /// A properties file for the client
+    /// A properties file with client configs
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
 }

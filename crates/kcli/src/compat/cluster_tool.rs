@@ -12,21 +12,21 @@ use super::{broker_api_versions, options};
 use crate::failure::Result;
 use crate::output::print_text;
 
-/// Show the cluster's id and endpoints, and unregister nodes.
+/// Show the cluster ID and endpoints, and unregister nodes.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-cluster")]
 enum Command {
-    /// Print the cluster's id
+    /// Print the cluster ID
     ClusterId(ConnectionOptions),
-    /// Remove the registration of a broker
+    /// Unregister a broker
     Unregister(NodeOptions),
-    /// Remove the registration of a controller
+    /// Unregister a controller
     UnregisterController(NodeOptions),
     /// List the brokers or controllers with their addresses
     ListEndpoints {
         #[command(flatten)]
         connection: ConnectionOptions,
-        /// List fenced brokers, too
+        /// Include fenced brokers
         #[arg(long, conflicts_with = "bootstrap_controller")]
         include_fenced_brokers: bool,
     },
@@ -48,7 +48,7 @@ struct ConnectionOptions {
 struct NodeOptions {
     #[command(flatten)]
     connection: ConnectionOptions,
-    /// The node's id
+    /// The node ID
     #[arg(short, long)]
     id: i32,
 }

@@ -26,62 +26,63 @@ const GROUP_FEATURE: &str = "group.version";
 /// How often to look whether a topic is there now.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// Read events and print them.
+/// Consume records and print them to standard output.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-console-consumer")]
 struct Options {
-    /// Where to find the cluster, several with commas
+    /// The bootstrap servers, separated by commas
     #[arg(long, value_name = "HOST:PORT", required = true)]
     bootstrap_server: String,
-    /// The topic
+    /// The topic to consume
     #[arg(long, required_unless_present = "include", conflicts_with = "include")]
     topic: Option<String>,
-    /// All topics whose whole name matches
+    /// Consume all topics whose whole name matches this regular expression
     #[arg(long, visible_alias = "whitelist", value_name = "RE")]
     include: Option<String>,
-    /// Begin with the oldest event, where the group has not been yet
+    /// Start at the earliest record if the group has no committed offset
     #[arg(long, conflicts_with = "offset")]
     from_beginning: bool,
-    /// Only this partition
+    /// Consume only this partition
     #[arg(long, value_name = "N", conflicts_with_all = ["group", "include"])]
     partition: Option<i32>,
-    /// With --partition: earliest, latest or a number
+    /// With --partition, the start offset: earliest, latest or a number
     #[arg(long, requires = "partition")]
     offset: Option<String>,
-    /// The group to read as; without it, a group of its own that commits nothing
+    /// The consumer group; by default, a temporary group that commits no offsets
     #[arg(long)]
     group: Option<String>,
-    /// Stop after so many events
+    /// Exit after this many records
     #[arg(long, value_name = "N")]
     max_messages: Option<i64>,
-    /// Stop when no event has come for so long
+    /// Exit when no record has arrived for this many milliseconds
     #[arg(long, value_name = "MS")]
     timeout_ms: Option<u64>,
-    /// `read_committed` or `read_uncommitted`
+    /// The isolation level: `read_committed` or `read_uncommitted`
     #[arg(long, value_name = "LEVEL")]
     isolation_level: Option<String>,
-    /// A properties file for the consumer
+    /// A properties file with consumer configs
     #[arg(long, visible_alias = "consumer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// A setting of the consumer, as often as needed
+    /// A consumer config; may be repeated
     #[arg(long, visible_alias = "consumer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
-    /// What is printed: print.key=true, print.timestamp=true, key.separator=:, value.deserializer=LongDeserializer
+    /// A formatter property: print.key=true, print.timestamp=true, key.separator=:,
+    /// value.deserializer=LongDeserializer
     #[arg(long, visible_alias = "property", value_name = "KEY=VALUE")]
     formatter_property: Vec<String>,
-    /// A file with such properties
+    /// A file with formatter properties
     #[arg(long, value_name = "FILE")]
     formatter_config: Option<PathBuf>,
-    /// No other than Kafka's usual one: no Java classes are run here
+    /// The formatter class; only Kafka's default formatter is supported
     #[arg(long, value_name = "CLASS")]
     formatter: Option<String>,
-    /// What keys are, by the name of Kafka's own deserializer
+    /// The key deserializer: the name of one of Kafka's built-in deserializers
     #[arg(long, value_name = "CLASS")]
     key_deserializer: Option<String>,
-    /// What values are
+    /// The value deserializer: the name of one of Kafka's built-in deserializers
     #[arg(long, value_name = "CLASS")]
     value_deserializer: Option<String>,
-    /// Taken and not needed: an event that does not fit its deserializer is printed as it is
+    /// Accepted and ignored: a record that cannot be deserialized is printed unchanged
     #[arg(long)]
     skip_message_on_error: bool,
 }
@@ -171,7 +172,7 @@ impl Options {
             .filter(|class| !FORMATTERS.contains(class))
         {
             let failure =
-                Failure::usage(format!("--formatter {class}: no Java classes are run here"));
+                Failure::usage(format!("--formatter {class}: kcli cannot run Java classes"));
             return Err(failure.hint("`kcli consume __consumer_offsets --decode offsets` shows what groups have committed"));
         }
         let mut words =

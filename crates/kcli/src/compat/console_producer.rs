@@ -17,69 +17,69 @@ const LINE_READERS: [&str; 2] = [
     "kafka.tools.ConsoleProducer$LineMessageReader",
 ];
 
-/// Write events: each line of standard input is one.
+/// Produce records from standard input, one per line.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-console-producer")]
 struct Options {
-    /// Where to find the cluster, several with commas
+    /// The bootstrap servers, separated by commas
     #[arg(long, value_name = "HOST:PORT", required = true)]
     bootstrap_server: String,
-    /// The topic, which is made if it is not there
+    /// The topic to produce to; it is created automatically if the brokers allow that
     #[arg(long, required = true)]
     topic: String,
-    /// A properties file for the producer
+    /// A properties file with producer configs
     #[arg(long, visible_alias = "producer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// A setting of the producer, as often as needed
+    /// A producer config; may be repeated
     #[arg(long, visible_alias = "producer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
-    /// How lines are read: parse.key=true, key.separator=:, parse.headers=true, null.marker=NULL
+    /// A reader property: parse.key=true, key.separator=:, parse.headers=true, null.marker=NULL
     #[arg(long, visible_alias = "property", value_name = "KEY=VALUE")]
     reader_property: Vec<String>,
-    /// A file with such properties
+    /// A file with reader properties
     #[arg(long, value_name = "FILE")]
     reader_config: Option<PathBuf>,
-    /// No other than Kafka's usual one: no Java classes are run here
+    /// The reader class; only Kafka's default line reader is supported
     #[arg(long, value_name = "CLASS")]
     line_reader: Option<String>,
-    /// none, gzip, snappy, lz4 or zstd; without a value, gzip
+    /// The compression codec: none, gzip, snappy, lz4 or zstd; gzip if no value is given
     #[arg(long, value_name = "CODEC", num_args = 0..=1, default_missing_value = "gzip")]
     compression_codec: Option<String>,
-    /// Which replicas must have an event: all, 1 or 0
+    /// The required acknowledgements (acks): all, 1 or 0
     #[arg(long, value_name = "ACKS")]
     request_required_acks: Option<String>,
-    /// Bytes that are sent together
+    /// The batch size in bytes (batch.size)
     #[arg(
         long,
         visible_alias = "max-partition-memory-bytes",
         value_name = "BYTES"
     )]
     batch_size: Option<String>,
-    /// Bytes that may wait to be sent
+    /// The size of the producer's buffer in bytes (buffer.memory)
     #[arg(long, value_name = "BYTES")]
     max_memory_bytes: Option<String>,
-    /// How long to wait for room, and for the topic
+    /// How long to wait for buffer space and topic metadata (max.block.ms)
     #[arg(long, value_name = "MS")]
     max_block_ms: Option<String>,
-    /// How long a broker may take to answer
+    /// The request timeout (request.timeout.ms)
     #[arg(long, value_name = "MS")]
     request_timeout_ms: Option<String>,
-    /// How long to wait before trying again
+    /// How long to wait before a retry (retry.backoff.ms)
     #[arg(long, value_name = "MS")]
     retry_backoff_ms: Option<String>,
-    /// When to ask anew who leads
+    /// How often to refresh the metadata (metadata.max.age.ms)
     #[arg(long, value_name = "MS")]
     metadata_expiry_ms: Option<String>,
-    /// How long to wait for more events to send together
+    /// How long to wait for more records before sending a batch (linger.ms)
     #[arg(long, value_name = "MS")]
     timeout: Option<String>,
-    /// Taken and not needed: events are tried again until their time is up
+    /// Accepted and ignored: records are retried until delivery.timeout.ms expires
     #[arg(long, value_name = "N")]
     message_send_max_retries: Option<String>,
-    /// Taken and not needed
+    /// Accepted and ignored
     #[arg(long, value_name = "BYTES")]
     socket_buffer_size: Option<String>,
-    /// One event after the other, each when the one before is written
+    /// Send records synchronously, one at a time
     #[arg(long)]
     sync: bool,
 }
@@ -103,12 +103,12 @@ impl Options {
             .filter(|class| !LINE_READERS.contains(&class.as_str()))
         {
             let failure = Failure::usage(format!(
-                "--line-reader {class}: no Java classes are run here"
+                "--line-reader {class}: kcli cannot run Java classes"
             ));
             return Err(failure.hint("`kcli produce --json-lines` takes whole records as JSON"));
         }
         if self.message_send_max_retries.is_some() {
-            note("note: --message-send-max-retries is passed over: see delivery.timeout.ms");
+            note("note: --message-send-max-retries is ignored: see delivery.timeout.ms");
         }
         let max_in_flight = self.sync.then(|| "1".to_owned());
         let settings = [

@@ -25,27 +25,27 @@ struct Options {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Wait until so many brokers are there
+    /// Wait until a number of brokers are available
     KafkaReady(Ready),
-    /// Not here: wait for the brokers with kafka-ready
+    /// Not supported: use kafka-ready to wait for the brokers
     ZkReady(Others),
 }
 
 #[derive(Debug, clap::Args)]
 struct Ready {
-    /// How many brokers
+    /// The minimum number of brokers
     #[arg(value_name = "N")]
     count: usize,
-    /// How long to wait
+    /// The timeout in seconds
     #[arg(value_name = "SECONDS")]
     seconds: u64,
-    /// Where to find them
+    /// The bootstrap servers, separated by commas
     #[arg(short = 'b', long = "bootstrap_broker_list", value_name = "HOST:PORT")]
     bootstrap: String,
-    /// A properties file for the client
+    /// A properties file with client configs
     #[arg(short, long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Taken and not needed: the properties file says it
+    /// Accepted and ignored: set security.protocol in the properties file
     #[arg(short, long, value_name = "PROTOCOL")]
     security_protocol: Option<String>,
 }
@@ -61,7 +61,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse_plain(words)?;
     let Command::KafkaReady(ready) = options.command else {
         return Err(
-            Failure::usage("cub zk-ready: there is no ZooKeeper any more")
+            Failure::usage("cub zk-ready is not supported: Raudal does not use ZooKeeper")
                 .hint("wait for the brokers: cub kafka-ready -b HOST:PORT N SECONDS"),
         );
     };
@@ -83,7 +83,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
             }
             if begun.elapsed() >= within {
                 let message = format!(
-                    "{count} of {} brokers are there after {} s",
+                    "only {count} of {} brokers are available after {} s",
                     ready.count, ready.seconds
                 );
                 return Err(Failure::new(Exit::Unreachable, message));

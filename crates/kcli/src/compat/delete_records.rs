@@ -10,13 +10,14 @@ use super::{message, options, partition_file};
 use crate::failure::{Failure, Result};
 use crate::output::print_text;
 
-/// Delete the events of partitions below an offset.
+/// Delete the records of partitions before an offset.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-delete-records")]
 struct Options {
     #[command(flatten)]
     cluster: Cluster,
-    /// {"partitions": [{"topic": "cities", "partition": 0, "offset": 10}], "version": 1}; -1 is all that is there
+    /// A JSON file: {"partitions": [{"topic": "cities", "partition": 0, "offset": 10}], "version":
+    /// 1}; offset -1 deletes all records
     #[arg(long, value_name = "FILE")]
     offset_json_file: PathBuf,
 }

@@ -30,10 +30,10 @@ struct Options {
     /// Print the key and value of each record
     #[arg(long)]
     print_data_log: bool,
-    /// Leave out offset, timestamp and sizes of records
+    /// Omit the offset, timestamp and sizes of records
     #[arg(long)]
     skip_record_metadata: bool,
-    /// Print only the batches within the first so many bytes of each segment
+    /// Print only the batches within this many bytes from the start of each segment
     #[arg(long, value_name = "BYTES")]
     max_bytes: Option<u64>,
     /// Decode the records of `__consumer_offsets`

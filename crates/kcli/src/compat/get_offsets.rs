@@ -13,28 +13,28 @@ use super::{message, options};
 use crate::failure::{Failure, Result};
 use crate::output::{note, print_text};
 
-/// Show an offset of each partition: the next one, if nothing else is asked for.
+/// Show an offset of each partition, by default the latest.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-get-offsets")]
 struct Options {
     #[command(flatten)]
     cluster: Cluster,
-    /// A regular expression for topics, or several names with commas between
+    /// A regular expression for topics, or topic names separated by commas
     #[arg(long)]
     topic: Option<String>,
-    /// Only these partitions, with commas between
+    /// Only these partitions, separated by commas
     #[arg(long, value_name = "N", value_delimiter = ',')]
     partitions: Vec<i32>,
     /// Topics with partitions: cities:0,people:1-3,pets:2-
     #[arg(long, value_name = "PATTERNS", conflicts_with_all = ["topic", "partitions"])]
     topic_partitions: Option<String>,
-    /// latest, earliest, max-timestamp, or the time of an event in milliseconds
+    /// latest, earliest, max-timestamp, or a timestamp in milliseconds
     #[arg(long, default_value = "latest")]
     time: String,
-    /// Leave out the cluster's own topics
+    /// Exclude internal topics
     #[arg(long)]
     exclude_internal_topics: bool,
-    /// From Kafka 2: the number of offsets per partition, which is always 1
+    /// Accepted for Kafka 2 scripts: the number of offsets per partition, which is always 1
     #[arg(long, value_name = "N", value_parser = ["1"])]
     offsets: Option<String>,
 }
@@ -51,7 +51,7 @@ struct Rule {
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
     let Some(place) = place(&options.time)? else {
-        note("note: no events are kept in tiered storage, so it has no offsets");
+        note("note: tiered storage holds no records, so it has no offsets");
         return Ok(());
     };
     let rules = options.rules()?;
@@ -101,13 +101,15 @@ fn place(text: &str) -> Result<Option<OffsetSpec>> {
         "earliest" | "-2" | "earliest-local" | "-4" => OffsetSpec::Earliest,
         "max-timestamp" | "-3" => OffsetSpec::MaxTimestamp,
         "latest-tiered" | "-5" | "earliest-pending-upload" | "-6" => return Ok(None),
-        _ => match text.parse() {
-            Ok(ms) => OffsetSpec::Timestamp(ms),
-            Err(_) => {
-                return Err(Failure::usage(format!("Malformed time argument {text}."))
-                    .hint("write latest, earliest, max-timestamp or a time in milliseconds"));
+        _ => {
+            match text.parse() {
+                Ok(ms) => OffsetSpec::Timestamp(ms),
+                Err(_) => {
+                    return Err(Failure::usage(format!("Malformed time argument {text}."))
+                    .hint("expected latest, earliest, max-timestamp or a timestamp in milliseconds"));
+                }
             }
-        },
+        }
     }))
 }
 

@@ -13,14 +13,14 @@ use crate::context::Context;
 use crate::failure::{Failure, Result};
 use crate::items::{self, Item};
 
-/// Make links with the names of Kafka's console tools, with and without .sh.
+/// Create symbolic links named after Kafka's command-line tools, with and without .sh.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  kcli compat install --dir ~/.local/bin")]
 pub(crate) struct Install {
-    /// The folder they go to; it should be on the PATH
+    /// The directory for the links; it should be on the PATH
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
-    /// Put links in the place of files and links that are there, such as Kafka's own
+    /// Replace existing files and links, such as Kafka's own scripts
     #[arg(long)]
     force: bool,
 }
@@ -54,7 +54,9 @@ pub(super) fn run(
 impl Install {
     fn link(&self, own: &Path, path: &Path, is_dry_run: bool) -> Result<&'static str> {
         let is_there = match fs::symlink_metadata(path) {
-            Ok(found) if found.is_dir() => return Err(Failure::failed("a folder is there")),
+            Ok(found) if found.is_dir() => {
+                return Err(Failure::failed("a directory with this name exists"));
+            }
             Ok(_) => true,
             Err(error) if error.kind() == ErrorKind::NotFound => false,
             Err(error) => return Err(error.into()),
@@ -67,8 +69,8 @@ impl Install {
             return Ok("kept");
         }
         if is_there && !self.force {
-            return Err(Failure::failed("something else is there")
-                .hint("--force puts the link in its place"));
+            return Err(Failure::failed("a different file with this name exists")
+                .hint("--force replaces it with the link"));
         }
         if is_dry_run {
             return Ok("would be made");
@@ -124,7 +126,7 @@ mod tests {
         fs::write(&kafkas, "exec java").expect("written");
         assert_eq!(
             link(false, &kafkas),
-            Err("something else is there".to_owned())
+            Err("a different file with this name exists".to_owned())
         );
         assert_eq!(fs::read_to_string(&kafkas).expect("it stayed"), "exec java");
         assert_eq!(link(true, &kafkas), Ok("made"));

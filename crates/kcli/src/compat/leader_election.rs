@@ -12,7 +12,7 @@ use super::{message, options, partition_file};
 use crate::failure::{Failure, Result};
 use crate::output::print_text;
 
-/// Have leaders elected.
+/// Run a preferred or an unclean leader election.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-leader-election")]
 struct Options {
@@ -25,12 +25,13 @@ struct Options {
         conflicts_with = "command_config"
     )]
     admin_config: Option<PathBuf>,
-    /// preferred: the first replica leads again; unclean: one that lacks events may lead
+    /// preferred: elect the preferred replica; unclean: elect an out-of-sync replica, which can
+    /// lose records
     #[arg(long, value_name = "TYPE")]
     election_type: String,
     #[command(flatten)]
     whose: Whose,
-    /// With --topic, which one
+    /// With --topic, the partition number
     #[arg(long, value_name = "N", requires = "topic")]
     partition: Option<i32>,
 }
@@ -38,13 +39,14 @@ struct Options {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct Whose {
-    /// Of all partitions that need it
+    /// Run the election for all eligible partitions
     #[arg(long)]
     all_topic_partitions: bool,
-    /// Of one partition of this topic
+    /// Run the election for one partition of this topic
     #[arg(long, requires = "partition")]
     topic: Option<String>,
-    /// Of those in a file: {"partitions": [{"topic": "cities", "partition": 0}]}
+    /// Run the election for the partitions in a JSON file: {"partitions": [{"topic": "cities",
+    /// "partition": 0}]}
     #[arg(long, value_name = "FILE")]
     path_to_json_file: Option<PathBuf>,
 }
@@ -58,7 +60,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         "UNCLEAN" => ("UNCLEAN", Election::Unclean),
         _ => {
             return Err(Failure::usage(format!(
-                "{}: know preferred and unclean",
+                "{}: expected preferred or unclean",
                 options.election_type
             )));
         }

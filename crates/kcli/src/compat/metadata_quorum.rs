@@ -12,7 +12,7 @@ use super::{columns, options};
 use crate::failure::{Failure, Result};
 use crate::output::print_text;
 
-/// Show the quorum that keeps the cluster's metadata.
+/// Describe the KRaft metadata quorum.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-metadata-quorum")]
 struct Options {
@@ -24,24 +24,24 @@ struct Options {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show it
+    /// Show the status or the replication state of the quorum
     Describe(Describe),
-    /// Not here: see `kcli quorum add-voter`
+    /// Not supported: use `kcli quorum add-voter`
     AddController(Others),
-    /// Not here: see `kcli quorum remove-voter`
+    /// Not supported: use `kcli quorum remove-voter`
     RemoveController(Others),
 }
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false, args = ["status", "replication"])]
 struct Describe {
-    /// In short
+    /// Show a summary of the quorum
     #[arg(long)]
     status: bool,
-    /// Replica by replica
+    /// Show the replication state of each voter and observer
     #[arg(long)]
     replication: bool,
-    /// With --replication, how long ago instead of when
+    /// With --replication, show elapsed times instead of timestamps
     #[arg(long, requires = "replication")]
     human_readable: bool,
 }

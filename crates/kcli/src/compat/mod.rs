@@ -173,19 +173,19 @@ const TOOLS: &[Tool] = &[
 /// `kcli compat`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Make links with the names of Kafka's console tools
+    /// Create symbolic links named after Kafka's command-line tools, such as kafka-topics.sh
     Install(install::Install),
-    /// Run one of Kafka's console tools without a link
+    /// Run the replacement for a Kafka command-line tool without installing a link
     Run(Run),
 }
 
-/// Run one of Kafka's console tools without a link.
+/// Run the replacement for a Kafka command-line tool without installing a link.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example:\n  kcli compat run kafka-topics --bootstrap-server localhost:9092 --list"
 )]
 pub(crate) struct Run {
-    /// Its name, and its own options
+    /// The name of the tool, followed by its options
     #[arg(
         required = true,
         trailing_var_arg = true,
@@ -211,7 +211,7 @@ impl Run {
         let (name, words) = self
             .words
             .split_first()
-            .ok_or_else(|| Failure::usage("which tool?"))?;
+            .ok_or_else(|| Failure::usage("no tool specified"))?;
         let tool = find(name).ok_or_else(|| unknown(name))?;
         let own = std::env::current_exe()?;
         Err(process::Command::new(own)
@@ -244,9 +244,14 @@ fn find(name: &OsStr) -> Option<&'static Tool> {
 fn unknown(name: &OsStr) -> Failure {
     let name = name.to_string_lossy();
     let known = || TOOLS.iter().map(|tool| tool.name);
-    Failure::usage(format!("{name}: kcli has no such tool of Kafka's"))
-        .hint_if(did_you_mean(&name, known()))
-        .hint(format!("know {}", known().collect::<Vec<_>>().join(", ")))
+    Failure::usage(format!(
+        "{name}: kcli has no replacement for this Kafka tool"
+    ))
+    .hint_if(did_you_mean(&name, known()))
+    .hint(format!(
+        "available: {}",
+        known().collect::<Vec<_>>().join(", ")
+    ))
 }
 
 /// Runs a tool. Kafka's have one exit code for all failures.

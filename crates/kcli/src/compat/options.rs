@@ -65,7 +65,7 @@ fn rewritten(command: &Command, words: &[OsString]) -> Result<Vec<OsString>> {
     while let Some(word) = words.next() {
         let Some((name, value)) = option(word)? else {
             note(&format!(
-                "note: {word:?} belongs to no option and is passed over"
+                "note: {word:?} belongs to no option and is ignored"
             ));
             continue;
         };
@@ -103,8 +103,8 @@ fn option(word: &OsStr) -> Result<Option<(&str, Option<&str>)>> {
     if let Some(rest) = text.strip_prefix(TYPESET_DASHES) {
         let rest = rest.trim_start_matches(|c| c == '-' || TYPESET_DASHES.contains(&c));
         return Err(
-            Failure::usage(format!("{text}: a long dash, as of a typeset text"))
-                .hint(format!("write --{rest} with two short ones")),
+            Failure::usage(format!("{text}: the option begins with a typographic dash"))
+                .hint(format!("type --{rest} with two hyphens")),
         );
     }
     let name = text.strip_prefix("--").or_else(|| text.strip_prefix('-'));
@@ -135,7 +135,7 @@ fn current_name<'a>(command: &Command, name: &'a str) -> Result<&'a str> {
             Err(Failure::reported(Exit::Ok))
         }
         "zookeeper" | "authorizer-properties" | "zk-tls-config-file" => Err(Failure {
-            message: format!("--{name}: there is no ZooKeeper any more"),
+            message: format!("--{name} is not supported: Kafka's tools no longer use ZooKeeper"),
             ..removed_options::zookeeper()
         }),
         // Tools that take broker ids under this name declare the option themselves.

@@ -44,7 +44,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<(TopicPartition, Option<i64>)>> {
         .iter()
         .find(|(partition, _)| !seen.insert(partition))
     {
-        Some((twice, _)) => Err(refused(format!("names {twice} twice"))),
+        Some((twice, _)) => Err(refused(format!("lists {twice} twice"))),
         None => Ok(partitions),
     }
 }

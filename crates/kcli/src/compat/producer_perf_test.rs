@@ -39,10 +39,10 @@ struct Options {
     /// The bootstrap servers; overrides bootstrap.servers
     #[arg(long, value_name = "HOST:PORT")]
     bootstrap_server: Option<String>,
-    /// A properties file for the producer
+    /// A properties file with producer configs
     #[arg(long, visible_alias = "producer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Settings of the producer, separated by spaces
+    /// Producer configs, separated by spaces
     #[arg(long, visible_alias = "producer-props", value_name = "KEY=VALUE", num_args = 1..)]
     command_property: Vec<String>,
     /// The topic
@@ -54,13 +54,13 @@ struct Options {
     /// At most this many records per second; -1 for no limit
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     throughput: f64,
-    /// Send random letters, this many per record
+    /// The record size in bytes; the values are random letters
     #[arg(long, value_name = "BYTES", value_parser = value_parser!(u32).range(1..=i64::from(i32::MAX)))]
     record_size: Option<u32>,
     /// Send randomly chosen lines of this file
     #[arg(long, value_name = "FILE")]
     payload_file: Option<PathBuf>,
-    /// A regular expression for what separates the payloads in the file
+    /// A regular expression that separates the payloads in the file
     #[arg(long, value_name = "RE", default_value = "\\n")]
     payload_delimiter: String,
     /// Send the numbers 0, 1, 2 and so on
@@ -69,7 +69,7 @@ struct Options {
     /// How keys are chosen
     #[arg(long, value_enum, default_value = "none")]
     key_distribution: KeyDistribution,
-    /// Keys are the numbers below this one
+    /// The size of the key range; keys are the numbers below it
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     record_key_range: Option<u64>,
     /// The seed of random keys and payloads
@@ -80,7 +80,7 @@ struct Options {
         allow_negative_numbers = true
     )]
     random_seed: i64,
-    /// Print a second summary without the first so many records
+    /// The number of warm-up records, which a second summary excludes
     #[arg(long, value_name = "N", default_value_t = 0)]
     warmup_records: u64,
     /// The time between progress lines
@@ -124,7 +124,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     properties.extend(options.command_property.iter().cloned());
     if options.bootstrap_server.is_none() && property(&properties, "bootstrap.servers").is_none() {
         return Err(Failure::usage(
-            "no cluster is named: give --bootstrap-server, or set bootstrap.servers",
+            "no cluster specified: add --bootstrap-server, or set bootstrap.servers",
         ));
     }
     let transactions = options.transactions(&properties)?;

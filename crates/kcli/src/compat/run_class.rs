@@ -47,8 +47,10 @@ pub(super) fn tool(words: &[OsString]) -> Result<(&'static str, &[OsString])> {
     let found = CLASSES.iter().find(|(known, _)| Some(*known) == name);
     found.map(|(_, tool)| (*tool, words)).ok_or_else(|| {
         let known: Vec<_> = CLASSES.iter().map(|(known, _)| *known).collect();
-        Failure::usage(format!("{class}: kcli runs no Java classes"))
-            .hint(format!("it stands in for Kafka's {}", known.join(", ")))
+        Failure::usage(format!("{class}: kcli cannot run Java classes")).hint(format!(
+            "kcli has replacements for Kafka's {}",
+            known.join(", ")
+        ))
     })
 }
 

@@ -205,7 +205,7 @@ fn in_background(mut command: Command, log_file: &str) -> Result {
     let program = command.get_program().display();
     let child = child.map_err(|error| Failure::failed(format!("{program}: {error}")))?;
     note(&format!(
-        "process {} is starting; it writes to {}",
+        "process {} is starting; its log is {}",
         child.id(),
         path.display()
     ));
@@ -225,8 +225,12 @@ pub(super) fn stop_zookeeper(words: &[OsString]) -> Result {
 /// Asks all such servers of this machine to stop, as far as this user may.
 fn stop_servers(kind: &ServerKind, words: &[OsString]) -> Result {
     if let Some(word) = words.first() {
-        return Err(Failure::usage(format!("{}: not supported", word.display()))
-            .hint("end one server by its process id: kill PID; or `kcli dev stop ID`, or systemctl stop raudal"));
+        return Err(
+            Failure::usage(format!("{}: not supported", word.display())).hint(
+                "to stop a single server, use kill PID, `kcli dev stop ID` or systemctl stop \
+                 raudal",
+            ),
+        );
     }
     let servers = servers(Path::new("/proc"), kind)?;
     if servers.is_empty() {

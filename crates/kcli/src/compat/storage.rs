@@ -10,7 +10,7 @@ use super::{options, server};
 use crate::failure::{Failure, Result};
 use crate::output::{note, print_text};
 
-/// Prepare the data directories of a node.
+/// Format the log directories of a node.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-storage")]
 struct Options {
@@ -20,45 +20,45 @@ struct Options {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Print an id for a new cluster
+    /// Print a random UUID, for use as a cluster ID
     RandomUuid,
-    /// Format the data directories of this node
+    /// Format the log directories of this node
     Format(Box<Format>),
-    /// Not here: see `raudal check-config`
+    /// Not supported: use `raudal check-config`
     Info(Others),
-    /// Not here: see `kcli cluster features`
+    /// Not supported: use `kcli cluster features`
     VersionMapping(Others),
-    /// Not here: see `kcli cluster features`
+    /// Not supported: use `kcli cluster features`
     FeatureDependencies(Others),
 }
 
 #[derive(Debug, clap::Args)]
 struct Format {
-    /// The node's configuration
+    /// The node's configuration file
     #[arg(short, long, value_name = "FILE")]
     config: PathBuf,
-    /// The cluster's id, the same on all nodes
+    /// The cluster ID, which must be the same on all nodes
     #[arg(short = 't', long, value_name = "ID")]
     cluster_id: String,
-    /// A user from the start: 'SCRAM-SHA-512=[name=alice,password=her-password]'
+    /// Add an initial SCRAM user: 'SCRAM-SHA-512=[name=alice,password=her-password]'
     #[arg(short = 'S', long, value_name = "USER")]
     add_scram: Vec<String>,
-    /// Leave directories alone that are formatted already
+    /// Skip directories that are already formatted
     #[arg(short = 'g', long)]
     ignore_formatted: bool,
-    /// Taken and not needed: a cluster begins with the newest features
+    /// Accepted and ignored: a new cluster starts with the latest feature levels
     #[arg(short, long, value_name = "VERSION")]
     release_version: Option<String>,
-    /// Taken and not needed: a cluster begins with the newest features
+    /// Accepted and ignored: a new cluster starts with the latest feature levels
     #[arg(short, long, value_name = "FEATURE=LEVEL")]
     feature: Vec<String>,
-    /// This controller begins a cluster as its only voter
+    /// Bootstrap a new quorum with this controller as its only voter
     #[arg(short, long)]
     standalone: bool,
-    /// This node joins a cluster that exists
+    /// Format a node that joins an existing quorum
     #[arg(short = 'N', long)]
     no_initial_controllers: bool,
-    /// The first voters: id@host:port:directory-id, with commas between
+    /// The initial voters, as id@host:port:directory-id, separated by commas
     #[arg(short = 'I', long, value_name = "VOTERS")]
     initial_controllers: Option<String>,
 }
@@ -77,15 +77,15 @@ pub(super) fn run(words: &[OsString]) -> Result {
         Command::Format(format) => return server::become_server(&format.into_words()),
         Command::Info(_) => (
             "info",
-            "`raudal check-config FILE` says what is wrong with a node's file",
+            "`raudal check-config FILE` validates a node's configuration",
         ),
         Command::VersionMapping(_) => (
             "version-mapping",
-            "`kcli cluster features` shows those of a cluster",
+            "`kcli cluster features` shows the feature levels of a cluster",
         ),
         Command::FeatureDependencies(_) => (
             "feature-dependencies",
-            "`kcli cluster features` shows those of a cluster",
+            "`kcli cluster features` shows the feature levels of a cluster",
         ),
     };
     Err(Failure::usage(format!("kafka-storage {verb}: not supported")).hint(instead))
@@ -101,7 +101,8 @@ impl Format {
     fn into_words(self) -> Vec<OsString> {
         if self.release_version.is_some() || !self.feature.is_empty() {
             note(
-                "note: --release-version and --feature are passed over: a cluster begins with the newest features",
+                "note: --release-version and --feature are ignored: a new cluster starts with the \
+                 latest feature levels",
             );
         }
         let mut words = vec!["format".into(), "--config".into(), self.config.into()];

@@ -22,7 +22,7 @@ use crate::failure::{Failure, Result};
 use crate::output::print_text;
 use crate::topics::{key_value, wait_until};
 
-/// Create, list, describe, change and delete topics.
+/// Create, list, describe, alter and delete topics.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-topics")]
 struct Options {
@@ -30,36 +30,36 @@ struct Options {
     cluster: Cluster,
     #[command(flatten)]
     action: Action,
-    /// Its name; except with --create a regular expression, or several with commas between
+    /// The topic name; except with --create, a regular expression or names separated by commas
     #[arg(long, required_if_eq_any = [("create", "true"), ("alter", "true"), ("delete", "true")])]
     topic: Option<String>,
-    /// With --describe: its id instead of its name
+    /// With --describe, the topic ID instead of the name
     #[arg(long, value_name = "ID", requires = "describe")]
     topic_id: Option<String>,
-    /// How many partitions; with --alter, the new total
+    /// The number of partitions; with --alter, the new total
     #[arg(long, value_name = "N", required_if_eq("alter", "true"), conflicts_with_all = ["list", "describe", "delete"])]
     partitions: Option<i32>,
-    /// How many replicas of each partition
+    /// The replication factor
     #[arg(long, value_name = "N", requires = "create")]
     replication_factor: Option<i32>,
-    /// Brokers of each partition: 1:2,2:3 is two partitions
+    /// A manual replica assignment: 1:2,2:3 gives the brokers of two partitions
     #[arg(long, value_name = "IDS", requires = "create", conflicts_with_all = ["partitions", "replication_factor"])]
     replica_assignment: Option<String>,
-    /// A config of the new topic, as often as needed
+    /// A config of the new topic; may be repeated
     #[arg(long, value_name = "KEY=VALUE", requires = "create")]
     config: Vec<String>,
-    /// Do not complain about a topic that is not there
+    /// Do not fail if the topic does not exist
     #[arg(long, conflicts_with_all = ["create", "list"])]
     if_exists: bool,
-    /// Do not complain about a topic that is there
+    /// Do not fail if the topic already exists
     #[arg(long, requires = "create")]
     if_not_exists: bool,
-    /// Leave out the cluster's own topics
+    /// Exclude internal topics
     #[arg(long, conflicts_with_all = ["create", "alter", "delete"])]
     exclude_internal: bool,
     #[command(flatten)]
     only: Only,
-    /// Taken and not needed: all partitions are asked for page by page
+    /// Accepted and ignored: all pages of partitions are always requested
     #[arg(long, value_name = "N")]
     partition_size_limit_per_response: Option<i32>,
 }
@@ -67,19 +67,19 @@ struct Options {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct Action {
-    /// Make a topic
+    /// Create a topic
     #[arg(long)]
     create: bool,
-    /// Give topics more partitions
+    /// Increase the number of partitions
     #[arg(long)]
     alter: bool,
-    /// Delete topics with all their events
+    /// Delete topics and all their records
     #[arg(long)]
     delete: bool,
-    /// Show partitions and configs
+    /// Show the partitions and configs of topics
     #[arg(long)]
     describe: bool,
-    /// List names
+    /// List topics
     #[arg(long)]
     list: bool,
 }
@@ -87,19 +87,19 @@ struct Action {
 /// Which partitions or topics `--describe` shows.
 #[derive(Debug, Args)]
 struct Only {
-    /// Only partitions with replicas out of sync
+    /// Show only under-replicated partitions
     #[arg(long, requires = "describe")]
     under_replicated_partitions: bool,
-    /// Only partitions without a leader
+    /// Show only partitions without a leader
     #[arg(long, requires = "describe")]
     unavailable_partitions: bool,
-    /// Only partitions with fewer replicas in sync than min.insync.replicas
+    /// Show only partitions whose ISR is smaller than min.insync.replicas
     #[arg(long, requires = "describe")]
     under_min_isr_partitions: bool,
-    /// Only partitions with exactly min.insync.replicas in sync
+    /// Show only partitions whose ISR size equals min.insync.replicas
     #[arg(long, requires = "describe")]
     at_min_isr_partitions: bool,
-    /// Only topics with configs of their own, without their partitions
+    /// Show only topics with overridden configs, without their partitions
     #[arg(long, requires = "describe", conflicts_with_all =
         ["under_replicated_partitions", "unavailable_partitions", "under_min_isr_partitions", "at_min_isr_partitions"])]
     topics_with_overrides: bool,
@@ -328,7 +328,7 @@ fn assignment(text: &str) -> Result<Vec<Vec<i32>>> {
         let id = |id: &str| {
             id.trim()
                 .parse()
-                .map_err(|_e| Failure::failed(format!("{id:?} is no broker id")))
+                .map_err(|_e| Failure::failed(format!("{id:?} is not a broker id")))
         };
         let ids = part.split(':').map(id).collect::<Result<Vec<i32>>>()?;
         let twice: BTreeSet<_> = ids

@@ -15,7 +15,7 @@ use crate::failure::{Failure, Result};
 use crate::output::print_text;
 use crate::topics;
 
-/// Look at transactions and producers, and abort transactions that hang.
+/// Inspect transactions and producers, and abort hanging transactions.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-transactions")]
 struct Options {
@@ -27,30 +27,30 @@ struct Options {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// List transactional ids
+    /// List transactions
     List(List),
-    /// Show the last transaction of an id
+    /// Show the latest transaction of a transactional ID
     Describe {
-        /// The id
+        /// The transactional ID
         #[arg(long, value_name = "ID")]
         transactional_id: String,
     },
-    /// Show the producers of a partition
+    /// Show the active producers of a partition
     DescribeProducers {
         #[command(flatten)]
         partition: Partition,
-        /// Ask this replica, not the leader
+        /// Query the replica on this broker instead of the leader
         #[arg(long, value_name = "ID")]
         broker_id: Option<i32>,
     },
-    /// Write an abort marker into a partition, whether the transaction hangs or not
+    /// Write an abort marker to a partition, without checking that the transaction is hanging
     Abort(Abort),
-    /// Find transactions that no coordinator is going to end
+    /// Find hanging transactions, which no coordinator will complete
     FindHanging(FindHanging),
-    /// Fence the producer of an id, and abort its open transaction
+    /// Fence the producer of a transactional ID, and abort its open transaction
     #[command(name = "forceTerminateTransaction")]
     ForceTerminate {
-        /// The id
+        /// The transactional ID
         #[arg(long = "transactionalId", value_name = "ID")]
         transactional_id: String,
     },
@@ -58,10 +58,11 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct List {
-    /// Only ids whose last transaction began longer ago
+    /// List only transactional IDs whose latest transaction began more than this many milliseconds
+    /// ago
     #[arg(long, value_name = "MS", allow_negative_numbers = true)]
     duration_filter: Option<i64>,
-    /// Only ids that match this regular expression
+    /// List only transactional IDs that match this regular expression
     #[arg(long, value_name = "REGEX")]
     transactional_id_pattern: Option<String>,
 }
@@ -83,13 +84,13 @@ struct Abort {
     /// The transaction's first offset
     #[arg(long, value_name = "OFFSET", required_unless_present_all = ["producer_id", "producer_epoch", "coordinator_epoch"])]
     start_offset: Option<Offset>,
-    /// Instead of the offset, with both epochs
+    /// The producer ID; use it with both epochs instead of --start-offset
     #[arg(long, value_name = "ID")]
     producer_id: Option<i64>,
-    /// The producer's epoch
+    /// The producer epoch
     #[arg(long, value_name = "N")]
     producer_epoch: Option<i16>,
-    /// The epoch of its last marker
+    /// The coordinator epoch of the producer's last transaction marker
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     coordinator_epoch: Option<i32>,
 }
@@ -99,7 +100,7 @@ struct FindHanging {
     /// Search the replicas of this broker
     #[arg(long, value_name = "ID", required_unless_present = "topic")]
     broker_id: Option<i32>,
-    /// Only transactions whose last event is older
+    /// Report only transactions whose last record is older than this many minutes
     #[arg(long, value_name = "MINUTES", default_value_t = 15)]
     max_transaction_timeout: u32,
     /// Search this topic
@@ -157,7 +158,7 @@ async fn list(admin: &Admin, options: List) -> Result {
 
 async fn describe(admin: &Admin, id: &str) -> Result {
     let described = admin.describe_transactions(&[id]).await?.remove(id);
-    let it = described.ok_or_else(|| Failure::failed(format!("no answer about {id}")))??;
+    let it = described.ok_or_else(|| Failure::failed(format!("no response for {id}")))??;
     let now_ms = SystemClock::new().wall_ms();
     let partitions: Vec<_> = it.partitions.iter().map(ToString::to_string).collect();
     let row = vec![

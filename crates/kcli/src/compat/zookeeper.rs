@@ -77,11 +77,11 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<ZooKeeper
         return Err(needs_kraft(reason, &Properties::new()));
     }
     let data_dir = value(file, "dataDir").ok_or_else(|| {
-        Failure::failed("dataDir is not set").hint("write, for example, dataDir=/tmp/zookeeper")
+        Failure::failed("dataDir is not set").hint("set, for example, dataDir=/tmp/zookeeper")
     })?;
     if Path::new(data_dir).join("version-2").is_dir() {
         let failure = Failure::failed(format!(
-            "dataDir={data_dir}: it holds the data of Apache ZooKeeper"
+            "dataDir={data_dir}: the directory contains Apache ZooKeeper data"
         ));
         return Err(failure.hint(
             "use an empty directory here and in the brokers' log.dirs; `kcli migrate` copies the topics of a running \
@@ -153,7 +153,7 @@ pub(super) fn connect_broker(file: &Properties) -> Result<ZooKeeperTranslation> 
         }
         probe::ProbeResult::Unreachable(why) => {
             let reason =
-                format!("{CONNECT}={connect}: no controller answered within {timeout:?}: {why}");
+                format!("{CONNECT}={connect}: no controller responded within {timeout:?}: {why}");
             let mut failure = needs_kraft(reason, file);
             let start = format!(
                 "run zookeeper-server-start.sh of `kcli compat install` on {} first, and open port {} to this machine",
@@ -198,7 +198,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTransl
             "broker.id: Raudal does not generate broker ids, and 2181 is the controller's",
         );
         return Err(
-            failure.hint("give each broker an id of its own, such as broker.id=0 and broker.id=1")
+            failure.hint("give each broker a unique id, such as broker.id=0 and broker.id=1")
         );
     }
     if let Some(key) = CONTROLLER_KEYS
@@ -206,7 +206,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTransl
         .find(|key| is_changed(file, key))
     {
         let failure = Failure::failed(format!(
-            "{key}: the controller decides this, not the broker"
+            "{key}: this is a setting of the controller, not of the broker"
         ));
         return Err(failure.hint(match key {
             "min.insync.replicas" => {
@@ -257,7 +257,7 @@ fn endpoint(connect: &str) -> Result<Endpoint, &'static str> {
     let endpoint =
         Endpoint::parse(servers).or_else(|| Endpoint::parse(&format!("{servers}:{DEFAULT_PORT}")));
     let endpoint = endpoint.filter(|found| !found.host.is_empty());
-    endpoint.ok_or("this is not host:port")
+    endpoint.ok_or("expected host:port")
 }
 
 /// A key by which the broker asks for security, if there is one.
@@ -307,9 +307,8 @@ fn value<'f>(file: &'f Properties, key: &str) -> Option<&'f str> {
 fn number<T: std::str::FromStr>(file: &Properties, key: &str) -> Result<Option<T>> {
     let parse = |text: &str| {
         let mistake = config::server::likely_mistake(text).map(str::to_owned);
-        let invalid = || {
-            Failure::failed(format!("{key}={text}: this is not a valid number")).hint_if(mistake)
-        };
+        let invalid =
+            || Failure::failed(format!("{key}={text}: not a valid number")).hint_if(mistake);
         text.parse().ok().ok_or_else(invalid)
     };
     value(file, key).map(parse).transpose()

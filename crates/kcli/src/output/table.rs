@@ -204,7 +204,7 @@ impl Table {
         found.ok_or_else(|| {
             let all: Vec<_> = headers.clone().map(str::to_lowercase).collect();
             Failure::usage(format!(
-                "--columns: no column {name:?}; there are {}",
+                "--columns: no column {name:?}; available: {}",
                 all.join(", ")
             ))
             .hint_if(did_you_mean(name, all.iter().map(String::as_str)))

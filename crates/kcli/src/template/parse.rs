@@ -160,7 +160,9 @@ fn encoding(option: Option<&str>, letter: char) -> Result<Encoding, String> {
         Some("hex") => Ok(Encoding::Hex),
         Some("base64") => Ok(Encoding::Base64),
         Some("json") => Ok(Encoding::Json),
-        Some(other) => Err(format!("%{letter}{{{other}}}: know hex, base64 and json")),
+        Some(other) => Err(format!(
+            "%{letter}{{{other}}}: expected hex, base64 or json"
+        )),
     }
 }
 
@@ -168,7 +170,8 @@ fn number_form(option: Option<&str>, letter: char) -> Result<NumberForm, String>
     let Some(option) = option else {
         return Ok(NumberForm::Decimal);
     };
-    let error = || format!("%{letter}{{{option}}}: know hex, big or little with 8, 16, 32 or 64");
+    let error =
+        || format!("%{letter}{{{option}}}: expected hex, big or little, with 8, 16, 32 or 64");
     let width_at = option
         .find(|c: char| c.is_ascii_digit())
         .unwrap_or(option.len());
@@ -200,7 +203,7 @@ fn time_form(option: Option<&str>) -> Result<TimeForm, String> {
                 .unwrap_or(format);
             if !inner.contains('%') {
                 return Err(format!(
-                    "%d{{{format}}}: know ms, s, rfc3339 or a strftime format"
+                    "%d{{{format}}}: expected ms, s, rfc3339 or a strftime format"
                 ));
             }
             when::check_strftime(inner).map_err(|error| format!("%d{{{format}}}: {error}"))?;

@@ -92,7 +92,7 @@ impl<R: BufRead> Decoded<R> {
         let count = available.len();
         self.begun.extend_from_slice(available);
         self.inner.consume(count);
-        let broken = || io::Error::other("begins like UTF-16 and goes on otherwise");
+        let broken = || io::Error::other("the file starts as UTF-16 but contains invalid UTF-16");
         if count == 0 {
             return match self.begun.is_empty() {
                 true => Ok(false),

@@ -42,7 +42,8 @@ pub(crate) fn open(path: &Path) -> std::io::Result<File> {
 pub(crate) fn read(path: &Path, not_unicode: NotUnicode) -> Result<String, String> {
     let named = |reason: String| format!("{}: {reason}", path.display());
     let bytes = read_within(path, FILE_BYTES_MAX).map_err(|error| named(error.to_string()))?;
-    let bytes = bytes.ok_or_else(|| named("more than 64 MiB, which is too much".to_owned()))?;
+    let bytes =
+        bytes.ok_or_else(|| named("the file is larger than the limit of 64 MiB".to_owned()))?;
     decode(&bytes, not_unicode).map_err(named)
 }
 
@@ -63,7 +64,9 @@ pub(crate) fn decode(bytes: &[u8], not_unicode: NotUnicode) -> Result<String, St
     {
         let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
         let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        return Err(format!("line {line} is no UTF-8: save the file as UTF-8"));
+        return Err(format!(
+            "line {line} is not valid UTF-8: save the file as UTF-8"
+        ));
     }
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
@@ -100,7 +103,10 @@ mod tests {
     fn other_encodings_are_named_with_their_line_or_read_as_java_does() {
         let bytes = b"a=b\n# contrase\xf1a\n";
         let refused = decode(bytes, NotUnicode::Refuse).expect_err("no UTF-8");
-        assert!(refused.starts_with("line 2 is no UTF-8"), "{refused}");
+        assert!(
+            refused.starts_with("line 2 is not valid UTF-8"),
+            "{refused}"
+        );
         let text = decode(bytes, NotUnicode::ReadAsLatin1);
         assert_eq!(text.as_deref(), Ok("a=b\n# contraseña\n"));
         let half = decode(&[0xff, 0xfe, b'a'], NotUnicode::Refuse);

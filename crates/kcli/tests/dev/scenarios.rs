@@ -395,7 +395,7 @@ fn trim_while_a_follower_hangs(binary: &Path) {
     let to_leader = format!("-b 127.0.0.1:{}", cluster.base_port());
     let trim = format!("topic trim t --before 5 --yes {to_leader}");
     let late = cluster.kcli(&format!("{trim} --timeout 4s")).exits(3);
-    let plain = "deleted on the leader, but not yet certain on all replicas";
+    let plain = "deleted on the leader, but not yet confirmed by all replicas";
     assert!(late.stderr.contains(plain), "{}", late.stderr);
     // Nothing is left to delete there, and it is as uncertain as before.
     let late = cluster.kcli(&format!("{trim} --timeout 4s")).exits(3);

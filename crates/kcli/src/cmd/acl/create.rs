@@ -82,7 +82,7 @@ impl Create {
     fn acls(&self) -> Result<Vec<Acl>> {
         let name = self.resource.name()?;
         if self.prefixed && name == ANY {
-            return Err(Failure::usage("'*' is all names already").hint("leave --prefixed out"));
+            return Err(Failure::usage("'*' already matches all names").hint("omit --prefixed"));
         }
         let mut acls = Vec::new();
         for operation in &self.operations.0 {
@@ -113,7 +113,11 @@ impl Create {
 fn host(text: &str) -> Result<Host, String> {
     let host = Host::new(text);
     match host.is_nowhere() {
-        true => Err("brokers only see addresses: write one, or a range as 10.0.0.0/8".to_owned()),
+        true => Err(
+            "ACLs match IP addresses, not host names: specify an address, or a range such as \
+             10.0.0.0/8"
+                .to_owned(),
+        ),
         false => Ok(host),
     }
 }

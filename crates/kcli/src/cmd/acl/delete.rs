@@ -87,7 +87,7 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     let mut acls = listing.acls;
     acls.retain(|acl| delete.is_meant(acl));
     if acls.is_empty() && !delete.if_exists {
-        return Err(Failure::new(Exit::Failed, "there is no such rule").hint("see `kcli acl list`"));
+        return Err(Failure::new(Exit::Failed, "there is no such ACL").hint("see `kcli acl list`"));
     }
     if context.is_dry_run || acls.is_empty() {
         let would = |acl: &Acl| Item::done(acl.to_string(), "would be deleted");
@@ -98,8 +98,8 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
         acls.iter().for_each(|acl| note(&acl.to_string()));
     }
     let what = match acls.len() {
-        1 => "delete this rule".to_owned(),
-        count => format!("delete these {count} rules"),
+        1 => "delete this ACL".to_owned(),
+        count => format!("delete these {count} ACLs"),
     };
     context.confirm(&what).await?;
     let results = admin.delete_acls(&acls).await?;

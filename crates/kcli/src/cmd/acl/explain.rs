@@ -24,8 +24,9 @@ Examples:
   kcli acl explain alice write topic payments --host 10.1.2.3
   kcli acl explain bob alter cluster";
 
-const IN_FILES: &str = "super.users may do everything; where there is no rule, allow.everyone.if.no.acl.found decides. \
-                        Both stand in the files of the brokers, which kcli does not see";
+const IN_FILES: &str = "super.users are allowed every operation, and \
+                        allow.everyone.if.no.acl.found decides for resources without ACLs. Both \
+                        are set in the brokers' configuration files, which kcli cannot read";
 
 /// Show whether an operation is authorized, and which ACL decides.
 #[derive(Debug, Args)]
@@ -77,7 +78,7 @@ pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
         acl.host.as_str() != ANY && names.contains(&acl.principal.as_str())
     };
     if explain.host.is_none() && acls.iter().any(is_of_address) {
-        context.remark("note: some rules about them are for certain addresses only: see --host");
+        context.remark("note: some ACLs of this principal apply only to certain hosts: see --host");
     }
     context.remark(&format!("note: {IN_FILES}"));
     Ok(())
@@ -115,7 +116,7 @@ impl Explain {
                 let (principal, host) = (question.principal, question.host);
                 let (write, topic) = (Operation::Write, ResourceKind::Topic);
                 let may_write = acls.allows_any(&policy, principal, host, write, topic);
-                let why = "they may write to a topic, and that is enough";
+                let why = "the principal may write to a topic, which implies this permission";
                 may_write.then(|| answer("allowed", Tone::Good, why, None))
             }
             _ => None,
@@ -126,22 +127,27 @@ impl Explain {
 fn report(decision: &Decision<'_>) -> Report {
     let (word, tone, why) = match decision.reason {
         // The policy here has no super users.
-        Reason::SuperUser => ("allowed", Tone::Good, "a super user may do everything"),
-        Reason::Acl(_) if decision.is_allowed => ("allowed", Tone::Good, "this rule allows it"),
+        Reason::SuperUser => (
+            "allowed",
+            Tone::Good,
+            "a super user is allowed every operation",
+        ),
+        Reason::Acl(_) if decision.is_allowed => ("allowed", Tone::Good, "this ACL allows it"),
         Reason::Acl(_) => (
             "denied",
             Tone::Bad,
-            "this rule denies it, whatever others allow",
+            "this ACL denies it, which overrides any ACL that allows it",
         ),
         Reason::NoneApplies => (
             "denied",
             Tone::Bad,
-            "there are rules about it, and none allows this",
+            "the resource has ACLs, but none allows this operation",
         ),
         Reason::NoAcl => (
             "no rule",
             Tone::Warn,
-            "no rule is about it, so it is denied unless the brokers have allow.everyone.if.no.acl.found=true",
+            "the resource has no ACLs, so access is denied unless the brokers set \
+             allow.everyone.if.no.acl.found=true",
         ),
     };
     let rule = match decision.reason {

@@ -57,7 +57,7 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
 pub(super) fn tell_unknown(count: usize) {
     if count > 0 {
         note(&format!(
-            "warning: {count} more rules have words that this kcli does not know"
+            "warning: {count} more ACLs use values that this version of kcli does not recognize"
         ));
     }
 }

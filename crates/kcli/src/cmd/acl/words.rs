@@ -25,11 +25,15 @@ impl Resource {
     pub(super) fn name(&self) -> Result<&str> {
         match (self.kind, self.name.as_deref()) {
             (ResourceKind::Cluster, None | Some(CLUSTER)) => Ok(CLUSTER),
-            (ResourceKind::Cluster, Some(_)) => Err(Failure::usage("a cluster has no name here")
-                .hint("the rules are about the cluster that answers")),
+            (ResourceKind::Cluster, Some(_)) => {
+                Err(Failure::usage("the cluster resource takes no name")
+                    .hint("omit the name: the ACLs apply to the cluster that kcli connects to"))
+            }
             (_, Some(name)) if !name.is_empty() => Ok(name),
-            (kind, _) => Err(Failure::usage(format!("which {}?", word(kind.word())))
-                .hint("write its name behind it, or '*' for all")),
+            (kind, _) => Err(
+                Failure::usage(format!("the {} name is missing", word(kind.word())))
+                    .hint("specify the name after the resource type, or '*' for all"),
+            ),
         }
     }
 }
@@ -38,13 +42,13 @@ impl Resource {
 pub(super) fn principal(text: &str) -> Result<Principal, String> {
     let is_type = |kind: &str| !kind.is_empty() && kind.chars().all(char::is_alphanumeric);
     match text.split_once(':') {
-        _ if text.is_empty() => Err("write a user's name, or '*' for everybody".to_owned()),
+        _ if text.is_empty() => Err("specify a user name, or '*' for all users".to_owned()),
         // `kcli acl delete` takes this word for the rules of all users.
         None if text.eq_ignore_ascii_case("any") => Err(format!(
-            "write '*' for everybody, or User:{text} for the user of that name"
+            "specify '*' for all users, or User:{text} for the user with that name"
         )),
         Some((kind, _name)) if is_type(kind) => {
-            Principal::parse(text).ok_or_else(|| "write TYPE:NAME".to_owned())
+            Principal::parse(text).ok_or_else(|| "expected TYPE:NAME".to_owned())
         }
         _ => Ok(Principal::user(text)),
     }
@@ -54,7 +58,7 @@ pub(super) fn principal(text: &str) -> Result<Principal, String> {
 pub(super) fn kind(text: &str) -> Result<ResourceKind, String> {
     ResourceKind::parse(text).ok_or_else(|| {
         let all = ResourceKind::ALL.iter().map(|kind| word(kind.word()));
-        format!("know {}", all.collect::<Vec<_>>().join(", "))
+        format!("expected one of: {}", all.collect::<Vec<_>>().join(", "))
     })
 }
 
@@ -74,7 +78,7 @@ pub(super) fn operation(text: &str) -> Result<Operation, String> {
         let all = Operation::ALL
             .iter()
             .map(|operation| word(operation.word()));
-        format!("know {}", all.collect::<Vec<_>>().join(", "))
+        format!("expected one of: {}", all.collect::<Vec<_>>().join(", "))
     })
 }
 
@@ -86,11 +90,11 @@ pub(crate) fn check(operation: Operation, kind: ResourceKind) -> Result {
     }
     let known: Vec<_> = known.iter().map(|it| word(it.word())).collect();
     let message = format!(
-        "{} has no meaning for a {}",
+        "the operation {} does not apply to a {}",
         word(operation.word()),
         word(kind.word())
     );
-    Err(Failure::usage(message).hint(format!("there is {}, and all", known.join(", "))))
+    Err(Failure::usage(message).hint(format!("valid operations: {}, all", known.join(", "))))
 }
 
 fn operations_of(kind: ResourceKind) -> &'static [Operation] {
@@ -152,7 +156,10 @@ mod tests {
     #[test]
     fn a_rule_without_effect_is_refused_with_those_that_have_one() {
         let refused = check(Operation::Write, ResourceKind::Group).expect_err("refused");
-        assert_eq!(refused.message, "write has no meaning for a group");
+        assert_eq!(
+            refused.message,
+            "the operation write does not apply to a group"
+        );
         assert!(refused.hints[0].starts_with("there is read, delete,"));
         assert!(check(Operation::All, ResourceKind::Group).is_ok());
     }

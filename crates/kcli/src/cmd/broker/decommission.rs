@@ -32,7 +32,7 @@ then unregisters the broker. If it is interrupted, run it again to resume.";
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How often the broker is checked for partitions that were created while others moved away.
 const ROUNDS_MAX: u32 = 20;
-const AGAIN: &str = "run this again: it moves what has come since";
+const AGAIN: &str = "run the command again to reassign the new partitions";
 
 /// Reassign all replicas of a broker, then unregister it.
 #[derive(Debug, Args)]
@@ -92,12 +92,12 @@ pub(super) async fn run(command: &Decommission, context: &Context) -> Result {
         }
         if round >= ROUNDS_MAX {
             let message = format!(
-                "broker {} is given new partitions again and again",
+                "new partitions keep being assigned to broker {}",
                 command.id
             );
             return Err(Failure::failed(message).hint(AGAIN));
         }
-        context.remark("partitions have come to it meanwhile");
+        context.remark("new partitions were assigned to the broker in the meantime");
         ask(command.id, &changes, context).await.map_err(|no| {
             // Something has been done by now, so the exit code for "not confirmed, nothing was done" would be wrong.
             let exit = match no.exit {
@@ -105,7 +105,7 @@ pub(super) async fn run(command: &Decommission, context: &Context) -> Result {
                 _ => Exit::Failed,
             };
             let message = format!(
-                "not confirmed: what has come to broker {} stays, and it was not unregistered",
+                "not confirmed: the new partitions stay on broker {}, and it was not unregistered",
                 command.id
             );
             Failure::new(exit, message)
@@ -132,9 +132,10 @@ async fn plan(id: i32, admin: &Admin, context: &Context) -> Result<Vec<Change>> 
     let held = Held::sort(id, now.on(id), |partition| now.moving(partition));
     if let Some(first) = held.busy.first() {
         let others = and_others(held.busy.len());
-        let message = format!("{first}{others} on broker {id}: a move is under way");
+        let message = format!("{first}{others} on broker {id}: a reassignment is in progress");
         return Err(Failure::failed(message).hint(
-            "wait for them (`kcli partition status`) or stop them (`kcli partition cancel`)",
+            "wait for the reassignments (`kcli partition status`) or cancel them (`kcli partition \
+             cancel`)",
         ));
     }
     let mut changes = held.leaving;
@@ -212,7 +213,8 @@ async fn forget(
     }
     if drains && !is_resumed {
         context.remark(&format!(
-            "note: should a broker {0} join again, it drains until `kcli broker resume {0}`",
+            "note: if a broker {0} registers again, it stays drained until you run `kcli broker \
+             resume {0}`",
             command.id
         ));
     }
@@ -237,9 +239,10 @@ async fn refuse_if_in_use(id: i32, admin: &Admin) -> Result {
     let TopicPartition { topic, partition } = &first.partition;
     let others = and_others(held.len());
     Err(Failure::failed(format!(
-        "{topic}/{partition}{others} came to broker {id} meanwhile: it was NOT unregistered"
+        "{topic}/{partition}{others} came to broker {id} in the meantime, so it was NOT \
+         unregistered"
     ))
-    .hint("start its process again, if it is down")
+    .hint("restart the broker if it is down")
     .hint(AGAIN))
 }
 
@@ -254,14 +257,15 @@ async fn wait_until_down(id: i32, admin: &Admin, context: &Context) -> Result {
         }
         if !std::mem::replace(&mut is_told, true) {
             context.remark(&format!(
-                "broker {id} holds nothing any more: stop its process now"
+                "broker {id} has no replicas left: stop its process now"
             ));
         }
         if Instant::now() + LOOK_EVERY >= until {
-            let message =
-                format!("broker {id} is empty but still runs, so it was not unregistered");
+            let message = format!(
+                "broker {id} has no replicas but is still running, so it was not unregistered"
+            );
             return Err(Failure::new(Exit::Failed, message)
-                .hint("stop its process and run this again, or add --while-running"));
+                .hint("stop its process and run the command again, or add --while-running"));
         }
         tokio::select! {
             () = tokio::time::sleep(LOOK_EVERY) => {}

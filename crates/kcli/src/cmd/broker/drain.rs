@@ -85,8 +85,14 @@ pub(super) async fn drain(drain: &Drain, context: &Context) -> Result {
         return Ok(());
     }
     let shown: Vec<_> = left.iter().take(5).map(String::as_str).collect();
-    let failure = Failure::new(Exit::Failed, format!("broker {} still leads {}", drain.id, shown.join(", ")))
-        .hint("no other replica of them is in sync, so no other broker may lead: see `kcli partition list --unhealthy`");
+    let failure = Failure::new(
+        Exit::Failed,
+        format!("broker {} still leads {}", drain.id, shown.join(", ")),
+    )
+    .hint(
+        "these partitions have no other in-sync replica that could become leader: see `kcli \
+         partition list --unhealthy`",
+    );
     Err(failure)
 }
 
@@ -160,7 +166,10 @@ pub(super) async fn resume(resume: &Resume, context: &Context) -> Result {
             context.remark(&format!("note: {refused}"));
         }
     } else {
-        context.remark("note: it gets its leaderships back with `kcli partition elect-preferred`, or from the cluster after a while");
+        context.remark(
+            "note: the broker regains leadership at the next automatic leader rebalance, or when \
+             you run `kcli partition elect-preferred`",
+        );
     }
     items::finish(context, "BROKER", &[Item::done(name, "resumed")])
 }

@@ -19,8 +19,11 @@ pub(crate) async fn set(admin: &Admin, id: i32, drains: bool) -> Result {
 /// The failure for clusters that do not support draining.
 pub(super) fn unknown(id: i32) -> Failure {
     Failure::failed(format!(
-        "this cluster cannot drain broker {id}: it knows no such thing"
+        "cannot drain broker {id}: this cluster does not support draining"
     ))
-    .hint("Apache Kafka moves leaders away by itself when a broker is stopped with SIGTERM")
-    .hint("single partitions: kcli partition transfer TOPIC/N --to ID")
+    .hint(
+        "Apache Kafka transfers leadership automatically when a broker is stopped with SIGTERM \
+         (controlled shutdown)",
+    )
+    .hint("to transfer a single partition: kcli partition transfer TOPIC/N --to ID")
 }

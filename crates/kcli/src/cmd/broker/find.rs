@@ -26,6 +26,6 @@ pub(crate) async fn find(admin: &Admin, id: i32) -> Result<DescribedBroker> {
             let ids = description.brokers.iter().map(|b| b.broker.id.to_string());
             let ids: Vec<_> = ids.collect();
             Failure::failed(format!("there is no broker {id}"))
-                .hint(format!("brokers are {}", ids.join(", ")))
+                .hint(format!("available brokers: {}", ids.join(", ")))
         })
 }

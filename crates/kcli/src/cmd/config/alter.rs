@@ -118,7 +118,7 @@ pub(crate) async fn run(change: Change, context: &Context) -> Result {
     for (key, op) in &change.ops {
         let why = || why_idle(&after, key).or_else(|| why_idle(&before, key));
         if let Some(hint) = resource::nearest_key(&change.resource, key) {
-            context.remark(&format!("warning: {key} is no known key, {hint}"));
+            context.remark(&format!("warning: {key} is not a known config; {hint}"));
         } else if *op != AlterOp::Delete
             && let Some(why) = why()
         {

@@ -46,7 +46,7 @@ pub(crate) async fn describe(describe: Describe, context: &Context) -> Result {
     let shown: Vec<_> = configs.iter().filter(is_shown).collect();
     print(&shown, describe.docs, context)?;
     if shown.is_empty() {
-        context.remark("nothing is set; every key with its default: --all");
+        context.remark("no config is overridden; add --all to include the defaults");
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use crate::numbers;
 pub(crate) fn parse(text: &str) -> Result<Resource, String> {
     let hint = || {
         format!(
-            "{text:?}: write topic/NAME, broker/ID, broker/default for all brokers, or group/NAME"
+            "{text:?}: expected topic/NAME, broker/ID, broker/default (all brokers) or group/NAME"
         )
     };
     let (kind, name) = text.split_once('/').ok_or_else(hint)?;
@@ -30,7 +30,7 @@ pub(crate) fn parse(text: &str) -> Result<Resource, String> {
             let is_default = matches!(name, "" | "default" | "*");
             if !is_default && numbers::natural::<i32>(name).is_none() {
                 return Err(format!(
-                    "{name:?} is no broker id: write a number or default"
+                    "{name:?} is not a broker id: expected a number or default"
                 ));
             }
             Ok(Resource {

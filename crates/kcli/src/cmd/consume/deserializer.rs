@@ -37,8 +37,8 @@ impl Deserializer {
             "BooleanDeserializer" => Self::Boolean,
             _ => {
                 return Err(format!(
-                    "{name}: no Java classes are run here; know String-, ByteArray-, Short-, Integer-, Long-, Float-, \
-                     Double-, Boolean- and UUIDDeserializer"
+                    "{name}: kcli cannot run Java classes; available: String-, ByteArray-, \
+                     Short-, Integer-, Long-, Float-, Double-, Boolean- and UUIDDeserializer"
                 ));
             }
         })

@@ -25,7 +25,7 @@ impl Grep {
             Some(("k:", pattern)) => (Place::Key, pattern),
             Some(("h:", rest)) => match rest.split_once('=') {
                 Some((name, pattern)) => (Place::Header(name.to_owned()), pattern),
-                None => return Err("write h:NAME=RE".to_owned()),
+                None => return Err("expected h:NAME=RE".to_owned()),
             },
             _ => (Place::Value, text),
         };

@@ -221,11 +221,11 @@ impl Member<'_> {
     /// Ends reading after the time without events is up. That is a success if the brokers answer.
     fn stopped(&self) -> Result<End> {
         if let Some((_, error)) = self.consumer.trouble() {
-            let message = format!("stopped while the brokers do not answer: {error}");
+            let message = format!("stopped while the brokers were not responding: {error}");
             return Err(Failure::new(Exit::Unreachable, message));
         }
         if self.idle_since.is_none() {
-            let message = "stopped before the group had dealt out its partitions";
+            let message = "stopped before the group had assigned its partitions";
             return Err(Failure::new(Exit::Unreachable, message).hint(
                 "another member may be holding up the rebalance: see `kcli group describe`",
             ));
@@ -238,8 +238,8 @@ impl Member<'_> {
         for change in self.consumer.take_changes() {
             let (what, partitions) = match &change {
                 Change::Assigned(partitions) => ("assigned", partitions),
-                Change::Revoked(partitions) => ("given up", partitions),
-                Change::Lost(partitions) => ("lost to others", partitions),
+                Change::Revoked(partitions) => ("revoked", partitions),
+                Change::Lost(partitions) => ("lost", partitions),
             };
             if is_told && !partitions.is_empty() {
                 let names: Vec<_> = partitions.iter().map(ToString::to_string).collect();

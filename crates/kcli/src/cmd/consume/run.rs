@@ -151,7 +151,7 @@ fn stopped(consumer: &Consumer, bounds: &Bounds) -> Result<End> {
         return match trouble {
             None => Ok(End::Done),
             Some(trouble) => {
-                let message = format!("stopped while the brokers do not answer: {trouble}");
+                let message = format!("stopped while the brokers were not responding: {trouble}");
                 Err(Failure::new(Exit::Unreachable, message))
             }
         };
@@ -164,7 +164,7 @@ fn stopped(consumer: &Consumer, bounds: &Bounds) -> Result<End> {
         format!("stopped before the end: {partition} was read to {position} of {end}{others}");
     let failure = Failure::new(Exit::Unreachable, message);
     Err(match trouble {
-        Some(trouble) => failure.hint(format!("what kept it: {trouble}")),
+        Some(trouble) => failure.hint(format!("last error: {trouble}")),
         None => failure.hint("allow more time with --timeout"),
     })
 }
@@ -178,7 +178,7 @@ fn warn_about_earlier(parts: &BTreeMap<TopicPartition, Part>, context: &Context)
     let earlier: i64 = parts.values().map(|part| part.from - part.log_start).sum();
     let hint = match earlier {
         0 => String::new(),
-        n => format!("; {n} earlier ones are there: --from-beginning or --offset -10 shows them"),
+        n => format!("; to see the {n} earlier ones, use --from-beginning or --offset -10"),
     };
-    context.remark(&format!("waiting for new events{hint}"));
+    context.remark(&format!("waiting for new records{hint}"));
 }

@@ -26,7 +26,7 @@ pub(super) fn print(files: &[PathBuf], count_max: usize, context: &Context) -> R
         let (entries, rest_bytes) = storage::decode_aborts(&bytes);
         if rest_bytes > 0 {
             let position = bytes.len() - rest_bytes;
-            troubles.push(format!("{file}: at byte {position}: no complete entry"));
+            troubles.push(format!("{file}: at byte {position}: incomplete entry"));
         }
         let entries = entries.into_iter().take(count_max);
         all.extend(entries.map(|entry| (entry, file.clone())));

@@ -65,7 +65,7 @@ pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
     if dump.files.iter().any(|path| dump_aborts::is_index(path)) {
         if !dump.files.iter().all(|path| dump_aborts::is_index(path)) {
             return Err(Failure::usage(
-                "name either segment files or .txnindex files",
+                "specify either segment files or .txnindex files, not both",
             ));
         }
         let count_max = dump.max_batches.unwrap_or(usize::MAX);

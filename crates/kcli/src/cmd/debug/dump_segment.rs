@@ -13,7 +13,8 @@ const BATCH_BYTES_MAX: usize = 1 << 30;
 const ZEROS_READ_BYTES: u64 = 1 << 20;
 
 /// The trouble with what follows the last batch of a broker that was killed.
-pub(super) const UNUSED: &str = "zeros: space set aside by a broker that did not stop cleanly";
+pub(super) const UNUSED: &str =
+    "zeros: space preallocated by a broker that did not shut down cleanly";
 
 /// A segment file and the position of the next batch.
 #[derive(Debug)]
@@ -98,7 +99,7 @@ impl Segment {
         while filled < buffer.len() {
             let position = self.position + filled as u64;
             match self.file.read_at(&mut buffer[filled..], position) {
-                Ok(0) => return Err("the file became shorter".to_owned()),
+                Ok(0) => return Err("the file was truncated while it was being read".to_owned()),
                 Ok(count) => filled += count,
                 Err(error) => return Err(error.to_string()),
             }

@@ -50,6 +50,7 @@ fn find(text: &str) -> Result<ErrorCode> {
     };
     number.or_else(by_name).ok_or_else(|| {
         let names = ErrorCode::ALL.iter().map(|code| code.name());
-        Failure::usage(format!("Kafka has no error {text}")).hint_if(did_you_mean(&name, names))
+        Failure::usage(format!("{text} is not a Kafka error name or code"))
+            .hint_if(did_you_mean(&name, names))
     })
 }

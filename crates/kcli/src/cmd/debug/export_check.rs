@@ -31,8 +31,8 @@ impl CheckedSegment {
     }
 
     pub(super) fn changed(&self) -> Failure {
-        failed(&self.path, "the file has changed during the export")
-            .hint("the output is incomplete; stop the broker, or export a copy of the folder")
+        failed(&self.path, "the file changed during the export")
+            .hint("the output is incomplete; stop the broker, or export a copy of the directory")
     }
 }
 
@@ -81,8 +81,11 @@ fn check_whole(log: &ExportedLog) -> Result {
     {
         let reason =
             format!("known-segments shows that records from offset {offset} on are missing");
-        return Err(failed(file.path.parent().unwrap_or(&file.path), reason)
-            .hint("use another replica, or export a copy of the folder without known-segments"));
+        return Err(
+            failed(file.path.parent().unwrap_or(&file.path), reason).hint(
+                "use another replica, or export a copy of the directory without known-segments",
+            ),
+        );
     }
     Ok(())
 }
@@ -97,10 +100,11 @@ fn check_sequence(
 ) -> Result {
     let end = previous.next_offset;
     if base_offset < end {
-        let message =
-            format!("the previous segment ends at offset {end}, so they are not of one log");
+        let message = format!(
+            "the previous segment ends at offset {end}, so the two do not belong to the same log"
+        );
         return Err(
-            Failure::failed(message).hint("give each partition's files a folder of their own")
+            Failure::failed(message).hint("put each partition's files in a separate directory")
         );
     }
     if base_offset == end || base_offset <= log.folder.log_start_offset(LeaderEpoch(0)) {
@@ -114,7 +118,8 @@ fn check_sequence(
         let last = base_offset - 1;
         let message = format!("the offsets {end} to {last} before this segment are missing");
         return Err(Failure::failed(message).hint(
-            "use the whole folder of another replica, or export the segments before and after the gap from separate folders",
+            "use the whole directory of another replica, or export the segments before and after \
+             the gap from separate directories",
         ));
     }
     Ok(())
@@ -146,8 +151,9 @@ fn check_file(
         }
         let damaged = |reason: String| {
             Failure::failed(reason).hint(format!(
-                "use another replica. If a crash has left an unfinished write at the end of the log, copy the folder and \
-                 cut the copy of this file with `truncate -s {position}`"
+                "use another replica. If a crash left an incomplete write at the end of the log, \
+                 copy the directory and truncate the copy of this file with `truncate -s \
+                 {position}`"
             ))
         };
         let damaged_here = |reason| {

@@ -40,7 +40,7 @@ pub(super) fn logs_of(files: &[PathBuf]) -> Result<Vec<ExportedLog>> {
         let real = given.canonicalize().map_err(|error| failed(given, error))?;
         if !real.is_file() {
             return Err(
-                failed(given, "not a regular file").hint("name segment files: FOLDER/*.log")
+                failed(given, "not a regular file").hint("specify segment files: DIR/*.log")
             );
         }
         let folder = real.parent().unwrap_or(&real);

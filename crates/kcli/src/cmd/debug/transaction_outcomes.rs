@@ -88,7 +88,7 @@ impl TransactionOutcomes {
         let accessed = file.and_then(|file| access(self.file.insert(file)));
         accessed.map_err(|error| {
             Failure::failed(format!("cannot use a temporary file: {error}"))
-                .hint("set TMPDIR to a folder that is writable and has free space")
+                .hint("set TMPDIR to a directory that is writable and has free space")
         })
     }
 }

@@ -93,7 +93,7 @@ impl Span {
             .zip(self.until)
             .is_some_and(|(since, until)| since >= until)
         {
-            return Err(Failure::usage("--since has to be before --until"));
+            return Err(Failure::usage("--since must be before --until"));
         }
         Ok(Question {
             since: self.since,
@@ -128,10 +128,7 @@ pub(crate) async fn history(history: History, context: &Context) -> Result {
         .question(Some(history.resource.clone()), changes)?;
     let found = find(&context.admin().await?, &question, context).await?;
     if found.events.is_empty() {
-        context.remark(&format!(
-            "no change of {} is known that you may see",
-            history.resource
-        ));
+        context.remark(&format!("no changes found for {}", history.resource));
     }
     let rows = newest_rows(found, &question, context);
     context.output.print(&rows::events().report(&rows))
@@ -170,7 +167,8 @@ fn newest_rows(found: Timeline, question: &Question, context: &Context) -> Vec<E
     rows.drain(..left_out);
     if (found.more || left_out > 0) && question.limit > 0 {
         context.remark(&format!(
-            "there are older ones than these {}: narrow the time, or raise --limit up to {LIMIT_MAX}",
+            "only the latest {} events are shown: narrow the time range, or raise --limit (at \
+             most {LIMIT_MAX})",
             rows.len()
         ));
     }
@@ -218,7 +216,7 @@ async fn follow(admin: Admin, question: Question, context: &Context) -> Result {
         tell_unheard(&news.unheard, &told, context);
         told = news.unheard;
         if news.is_cut {
-            context.remark("events came faster than they are followed; some are left out");
+            context.remark("events arrived faster than they could be read; some were skipped");
         }
         events = to_rows(news.events, &initial, context);
     }

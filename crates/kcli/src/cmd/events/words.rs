@@ -36,7 +36,7 @@ pub(super) fn about(text: &str) -> Result<String, String> {
         .unwrap_or(kind);
     if !KINDS.contains(&kind) {
         return Err(format!(
-            "write TYPE/NAME, as topic/{text}; the types are {}",
+            "expected TYPE/NAME, such as topic/{text}; available types: {}",
             KINDS.join(", ")
         ));
     }
@@ -52,14 +52,19 @@ pub(super) fn about(text: &str) -> Result<String, String> {
 pub(super) fn code(text: &str) -> Result<Code, String> {
     let names = || Code::ALL.iter().map(|code| code.name());
     Code::named(text).ok_or_else(|| {
-        let all = || format!("the codes are {}", names().collect::<Vec<_>>().join(", "));
+        let all = || {
+            format!(
+                "available codes: {}",
+                names().collect::<Vec<_>>().join(", ")
+            )
+        };
         did_you_mean(text, names()).unwrap_or_else(all)
     })
 }
 
 pub(super) fn limit(text: &str) -> Result<usize, String> {
     let limit = text.parse().ok().filter(|it| (1..=LIMIT_MAX).contains(it));
-    limit.ok_or_else(|| format!("write a number from 1 to {LIMIT_MAX}"))
+    limit.ok_or_else(|| format!("expected a number from 1 to {LIMIT_MAX}"))
 }
 
 #[cfg(test)]

@@ -53,7 +53,9 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     let plural = if names.len() == 1 { "group" } else { "groups" };
     let list = names.join(", ");
     context
-        .confirm(&format!("delete {plural} {list} with all offsets"))
+        .confirm(&format!(
+            "delete {plural} {list} with all committed offsets"
+        ))
         .await?;
     let mut items = Vec::new();
     for (name, result) in admin.delete_groups(&groups).await? {

@@ -68,7 +68,7 @@ pub(crate) async fn run(delete: DeleteOffsets, context: &Context) -> Result {
         };
         if of_part.is_empty() {
             let text = format!(
-                "group {group} has committed nothing of topic {}",
+                "group {group} has no committed offsets for topic {}",
                 part.topic
             );
             items.push(Item::failed(part.topic.as_str(), Failure::failed(text)));
@@ -114,7 +114,8 @@ fn explain(group: &str, error: client::Error) -> Failure {
     let failure = Failure::from(error);
     match is_read {
         true => failure.hint(format!(
-            "members of {group} read that topic now: kcli group describe {group} --section members"
+            "members of {group} are subscribed to that topic: kcli group describe {group} \
+             --section members"
         )),
         false => failure,
     }

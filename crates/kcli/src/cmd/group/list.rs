@@ -90,7 +90,7 @@ fn group_type(text: &str) -> Result<GroupType, String> {
         "consumer" => Ok(GroupType::Consumer),
         "share" => Ok(GroupType::Share),
         "streams" => Ok(GroupType::Streams),
-        _ => Err("know classic, consumer, share and streams".to_owned()),
+        _ => Err("expected classic, consumer, share or streams".to_owned()),
     }
 }
 

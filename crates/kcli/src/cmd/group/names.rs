@@ -30,7 +30,8 @@ impl Groups {
         match self.all || !self.groups.is_empty() || !self.kafkas.is_empty() {
             true => Ok(()),
             false => {
-                Err(Failure::usage("which group?").hint("see `kcli group list`, or add --all"))
+                Err(Failure::usage("no group specified")
+                    .hint("see `kcli group list`, or add --all"))
             }
         }
     }
@@ -59,8 +60,8 @@ impl Groups {
 pub(super) fn one(given: Option<&String>, kafkas: Option<&String>) -> Result<String> {
     match (given, kafkas) {
         (Some(name), None) | (None, Some(name)) => Ok(name.clone()),
-        (Some(_), Some(_)) => Err(Failure::usage("the group is named twice")),
-        (None, None) => Err(Failure::usage("which group?").hint("see `kcli group list`")),
+        (Some(_), Some(_)) => Err(Failure::usage("the group is specified twice")),
+        (None, None) => Err(Failure::usage("no group specified").hint("see `kcli group list`")),
     }
 }
 
@@ -77,7 +78,7 @@ pub(super) async fn explain(admin: &Admin, name: &str, error: Error) -> Failure 
             failure.hints.push("see `kcli group list`".to_owned());
         }
         Some(ErrorCode::NonEmptyGroup) => {
-            let hint = format!("stop its members first; who they are: kcli group describe {name}");
+            let hint = format!("stop its members first; to list them: kcli group describe {name}");
             failure.hints.push(hint);
         }
         _ => {}

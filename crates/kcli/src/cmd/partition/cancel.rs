@@ -24,7 +24,9 @@ pub(crate) struct Cancel {
 /// Cancels them.
 pub(crate) async fn run(cancel: Cancel, context: &Context) -> Result {
     if cancel.names.is_empty() && !cancel.all {
-        return Err(Failure::usage("which partitions?").hint("name them, or write --all"));
+        return Err(
+            Failure::usage("no partition specified").hint("specify the partitions, or add --all")
+        );
     }
     let admin = context.admin().await?;
     let moving = admin.list_reassignments(None).await?;
@@ -56,7 +58,7 @@ pub(crate) async fn run(cancel: Cancel, context: &Context) -> Result {
         return items::finish(context, "PARTITION", &items.collect::<Vec<_>>());
     }
     if wanted.is_empty() {
-        context.remark("no partition is on the move");
+        context.remark("no reassignment is in progress");
         return items::finish(context, "PARTITION", &[]);
     }
     let orders: Vec<_> = wanted.into_iter().map(|name| (name, None)).collect();

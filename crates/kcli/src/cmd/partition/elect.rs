@@ -52,8 +52,8 @@ pub(crate) async fn unclean(elect: ElectUnclean, context: &Context) -> Result {
         let all: Vec<String> = all.collect();
         context
             .confirm(&format!(
-                "elect leaders of {} that may LACK ACKNOWLEDGED EVENTS, which are lost then; of the replicas that are there, \
-                 the one with the most events leads",
+                "run an unclean leader election for {}, which can LOSE ACKNOWLEDGED RECORDS; the \
+                 available replica with the most records becomes leader",
                 all.join(", ")
             ))
             .await?;
@@ -82,7 +82,7 @@ async fn run(names: &[Name], election: Election, context: &Context) -> Result {
         _ => partitions,
     };
     if named.is_empty() {
-        context.remark("every partition is led by its first replica");
+        context.remark("every partition is led by its preferred replica");
         return items::finish(context, "PARTITION", &[]);
     }
     let mut items = Vec::new();
@@ -93,7 +93,7 @@ async fn run(names: &[Name], election: Election, context: &Context) -> Result {
                 Some(ErrorCode::ElectionNotNeeded) => Item::done(text(&name), "not needed"),
                 Some(ErrorCode::PreferredLeaderNotAvailable) => {
                     let failure = Failure::from(error)
-                        .hint("its first replica is down, out of sync or draining");
+                        .hint("its preferred replica is down, out of sync or draining");
                     Item::failed(text(&name), failure)
                 }
                 _ => Item::failed(text(&name), error.into()),

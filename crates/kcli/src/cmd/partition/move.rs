@@ -61,7 +61,7 @@ pub(crate) async fn run(command: Move, context: &Context) -> Result {
             };
             if let Some(other) = moving.map(Reassignment::target).filter(|it| *it != to) {
                 context.remark(&format!(
-                    "note: {} is on its way to {}; this replaces that move",
+                    "note: {} is being reassigned to {}; this replaces that reassignment",
                     text(&partition),
                     ids(&other)
                 ));
@@ -113,8 +113,12 @@ fn orders(words: &[String]) -> Result<Vec<(Name, Vec<i32>)>> {
             let name = names::parse(name).map_err(Failure::usage)?;
             Ok((name, names::brokers(brokers).map_err(Failure::usage)?))
         }
-        _ => Err(Failure::usage("a partition without brokers")
-            .hint("write pairs: kcli partition move cities/0 1,2,3 cities/1 2,3,1")),
+        _ => Err(
+            Failure::usage("a partition is specified without brokers").hint(
+                "specify pairs of a partition and its brokers: kcli partition move cities/0 1,2,3 \
+                 cities/1 2,3,1",
+            ),
+        ),
     });
     pairs.collect()
 }
@@ -127,10 +131,11 @@ fn warn_about_fewer(changes: &[Change], context: &Context) {
     };
     let others = match fewer.count() {
         0 => String::new(),
-        count => format!(", and {count} more keep fewer as well"),
+        count => format!(", and {count} more will also have fewer"),
     };
     context.remark(&format!(
-        "note: {0} will have {1} replicas instead of {2}{others}; `kcli partition cancel {0}` stops that",
+        "note: {0} will have {1} replicas instead of {2}{others}; `kcli partition cancel {0}` \
+         cancels the reassignment",
         text(&first.partition),
         first.to.len(),
         first.from.len()
@@ -144,7 +149,7 @@ async fn warn_about_absent(admin: &Admin, changes: &[Change], context: &Context)
     let is_needed = |id: i32| changes.iter().any(|change| change.adding().contains(&id));
     if let Some(broker) = fenced.find(|broker| is_needed(broker.broker.id)) {
         context.remark(&format!(
-            "note: broker {} is fenced; the move waits until it is back",
+            "note: broker {} is fenced; the reassignment waits until it is back",
             broker.broker.id
         ));
     }
@@ -162,7 +167,7 @@ async fn warn_about_absent(admin: &Admin, changes: &[Change], context: &Context)
                 .map(|b| b.broker.id.to_string())
                 .collect();
             Err(Failure::failed(format!("there is no broker {id}"))
-                .hint(format!("brokers are {}", ids.join(", "))))
+                .hint(format!("available brokers: {}", ids.join(", "))))
         }
     }
 }

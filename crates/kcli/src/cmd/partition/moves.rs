@@ -87,10 +87,14 @@ pub(crate) async fn carry_out(
             }
             let failure = match left.is_empty() {
                 true => failure,
-                false => failure.hint("their throttle stays: `kcli partition unthrottle`"),
+                false => failure.hint(
+                    "the replication throttle is still set; remove it with `kcli partition \
+                     unthrottle`",
+                ),
             };
             // A request without an answer may have been accepted, and one of two requests may have been answered.
-            return Err(failure.hint("some may move all the same: see `kcli partition status`"));
+            return Err(failure
+                .hint("some reassignments may have started anyway: see `kcli partition status`"));
         }
     }
     if manner.is_waiting {
@@ -120,7 +124,9 @@ pub(crate) async fn carry_out(
     });
     let mut items: Vec<_> = items.collect();
     items.extend(left.into_iter().map(|(name, failure)| {
-        let failure = failure.hint("the throttle is still there: `kcli partition unthrottle`");
+        let failure = failure.hint(
+            "the replication throttle is still set; remove it with `kcli partition unthrottle`",
+        );
         Item::failed(name, failure)
     }));
     Ok(items)
@@ -133,7 +139,8 @@ fn warn_about_leaderless(context: &Context, now: &Placement, changes: &[&Change]
     let waiting: Vec<_> = changes.iter().filter(waits).collect();
     if let Some(first) = waiting.first() {
         context.remark(&format!(
-            "note: {} of these partitions have no leader, {} for one; they move when they have one",
+            "note: {} of these partitions have no leader, for example {}; their reassignment \
+             waits until they have one",
             waiting.len(),
             text(&first.partition)
         ));
@@ -178,20 +185,25 @@ fn ids(ids: &[i32]) -> serde_json::Value {
 }
 
 fn left_alone(failure: Failure, throttle: Option<&Throttle>) -> Failure {
-    let failure =
-        failure.hint("the moves go on: `kcli partition status`, or `kcli partition cancel --all`");
+    let failure = failure.hint(
+        "the reassignments continue: see `kcli partition status`, or run `kcli partition cancel \
+         --all`",
+    );
     let lines = throttle.into_iter().flat_map(throttle_stays);
     lines.fold(failure, Failure::hint)
 }
 
 /// How to remove a throttle after the moves.
 fn throttle_stays(throttle: &Throttle) -> Vec<String> {
-    let mut lines =
-        vec!["their throttle stays: `kcli partition unthrottle` when they are done".to_owned()];
+    let mut lines = vec![
+        "the replication throttle is still set; run `kcli partition unthrottle` when they are \
+         complete"
+            .to_owned(),
+    ];
     let others = throttle.to_be_restored().into_iter();
-    lines.extend(
-        others.map(|order| format!("that takes away what was set before, too; then: {order}")),
-    );
+    lines.extend(others.map(|order| {
+        format!("that also removes the throttle that was set before; to restore it: {order}")
+    }));
     lines
 }
 
@@ -300,7 +312,7 @@ impl<'a> Watch<'a> {
             let is = if arrived.is_ok() { "is" } else { "is NOT" };
             let count = self.total_count - self.open.len();
             let line = format!(
-                "{} {is} there ({count} of {})",
+                "{} {is} reassigned ({count} of {})",
                 text(&partition),
                 self.total_count
             );
@@ -332,9 +344,9 @@ impl<'a> Watch<'a> {
 
 fn still_moving(open_count: usize, total_count: usize) -> String {
     match total_count {
-        1 => "the partition is still moving".to_owned(),
+        1 => "the reassignment is still in progress".to_owned(),
         _ => format!(
-            "{open_count} of {total_count} partitions {} still moving",
+            "{open_count} of {total_count} partitions {} still being reassigned",
             if open_count == 1 { "is" } else { "are" }
         ),
     }

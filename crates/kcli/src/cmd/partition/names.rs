@@ -30,7 +30,7 @@ pub(crate) fn parse(text: &str) -> Result<Name, String> {
         None => (text, None),
     };
     if topic.is_empty() {
-        return Err("write TOPIC/PARTITION, for example cities/0".to_owned());
+        return Err("expected TOPIC/PARTITION, for example cities/0".to_owned());
     }
     let partition = index.map(|index| index.parse::<u32>().map(|n| n.cast_signed()));
     match partition.transpose() {
@@ -39,7 +39,7 @@ pub(crate) fn parse(text: &str) -> Result<Name, String> {
             partition,
         }),
         Err(_) => Err(format!(
-            "{:?} is no partition number: write TOPIC/PARTITION, for example cities/0",
+            "{:?} is not a partition number: expected TOPIC/PARTITION, for example cities/0",
             index.unwrap_or_default()
         )),
     }
@@ -49,8 +49,9 @@ pub(crate) fn parse(text: &str) -> Result<Name, String> {
 pub(super) fn brokers(text: &str) -> Result<Vec<i32>, String> {
     let id = |word: &str| {
         let id = word.trim().parse::<u32>().ok();
-        id.and_then(|id| i32::try_from(id).ok())
-            .ok_or_else(|| format!("{word:?} is no broker id: write ids with commas, as 1,2,3"))
+        id.and_then(|id| i32::try_from(id).ok()).ok_or_else(|| {
+            format!("{word:?} is not a broker id: expected comma-separated ids, such as 1,2,3")
+        })
     };
     text.split(',').map(id).collect()
 }

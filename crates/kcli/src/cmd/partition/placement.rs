@@ -93,14 +93,14 @@ fn still_planned(change: &Change, now: Option<&[i32]>, moving: Option<&Reassignm
         (Some(_), Some(moving)) if moving.target() == change.to => return Ok(()),
         (Some(now), None) if now == change.from => return Ok(()),
         (None, _) => return Err(gone(&name)),
-        (Some(_), Some(moving)) => format!("it is being moved to {}", ids(&moving.target())),
+        (Some(_), Some(moving)) => format!("it is being reassigned to {}", ids(&moving.target())),
         (Some(now), None) => format!("it is on {} now", ids(now)),
     };
     let from = ids(&change.from);
     Err(Failure::failed(format!(
-        "{name} was left alone: the plan found it on {from}, and meanwhile {trouble}"
+        "{name} was skipped: it was on {from} when the plan was made, but {trouble}"
     ))
-    .hint("run this again: it makes a new plan"))
+    .hint("run the command again to make a new plan"))
 }
 
 /// Checks that a partition has arrived where it was sent.
@@ -113,7 +113,8 @@ pub(super) fn arrived(change: &Change, now: Option<&[i32]>) -> Result {
         Some(now) if now == change.to => Ok(()),
         None => Err(gone(&name)),
         Some(now) => Err(Failure::failed(format!(
-            "{name} is on {}, not on {}: its move was cancelled or replaced meanwhile",
+            "{name} is on {}, not on {}: its reassignment was cancelled or replaced in the \
+             meantime",
             ids(now),
             ids(&change.to)
         ))),
@@ -121,7 +122,7 @@ pub(super) fn arrived(change: &Change, now: Option<&[i32]>) -> Result {
 }
 
 fn gone(name: &str) -> Failure {
-    Failure::failed(format!("{name} does not exist any more"))
+    Failure::failed(format!("{name} no longer exists"))
 }
 
 /// Broker ids, separated by commas.
@@ -171,7 +172,7 @@ mod tests {
         let elsewhere = check(&[1, 2], None).expect_err("it was moved");
         assert!(elsewhere.contains("it is on 1,2 now"), "{elsewhere}");
         let taken = check(&[1, 2, 4], Some(&moving(2))).expect_err("it is being moved");
-        assert!(taken.contains("it is being moved to 1,2"), "{taken}");
+        assert!(taken.contains("it is being reassigned to 1,2"), "{taken}");
         assert!(still_planned(&change(), None, None).is_err());
     }
 }

@@ -49,7 +49,7 @@ pub(crate) async fn run(rebalance: Rebalance, context: &Context) -> Result {
     let moving = admin.list_reassignments(None).await?;
     if !moving.is_empty() {
         return Err(Failure::failed(format!(
-            "{} partitions are on the move already",
+            "{} partitions are already being reassigned",
             moving.len()
         ))
         .hint("see `kcli partition status`"));
@@ -62,7 +62,7 @@ pub(crate) async fn run(rebalance: Rebalance, context: &Context) -> Result {
     let is_only_plan = rebalance.plan || context.is_dry_run;
     if is_only_plan || changes.is_empty() {
         if changes.is_empty() {
-            context.remark("replicas and preferred leaders are spread evenly: nothing to move");
+            context.remark("replicas and preferred leaders are balanced: nothing to reassign");
         }
         let plan = moves::plan();
         let page = Page::unless_empty(plan.table(&changes), &context.output);
@@ -134,7 +134,7 @@ pub(crate) async fn brokers(
 pub(crate) fn warn_about_away(context: &Context, brokers: &[Broker]) {
     for broker in brokers.iter().filter(|broker| broker.role == Role::Away) {
         context.remark(&format!(
-            "note: broker {} is down or drains: it keeps what it has and gets nothing new",
+            "note: broker {} is down or draining: it keeps its replicas and receives no new ones",
             broker.id
         ));
     }
@@ -170,7 +170,7 @@ pub(crate) fn explain(no_room: &NoRoom) -> Failure {
         "{name} has {replica_count} replicas, and only {broker_count} {brokers} left for them"
     ))
     .hint(format!(
-        "add a broker, or give it fewer replicas: kcli partition move {name} IDS"
+        "add a broker, or reduce the replication factor: kcli partition move {name} IDS"
     ))
 }
 
@@ -184,7 +184,7 @@ async fn elect(admin: &Admin, changes: &[Change]) {
     for (name, result) in elected.unwrap_or_default() {
         match result {
             Err(error) if error.code() != Some(ErrorCode::ElectionNotNeeded) => {
-                tracing::warn!(partition = %name, %error, "its first replica does not lead yet");
+                tracing::warn!(partition = %name, %error, "its preferred replica is not the leader yet");
             }
             _ => {}
         }

@@ -21,7 +21,7 @@ pub(crate) async fn run(_status: Status, context: &Context) -> Result {
     let involved = moving.iter().flat_map(|m| &m.replicas).copied();
     let sizes = Sizes::measure(&admin, involved.filter(|id| live.brokers.contains_key(id))).await;
     if moving.is_empty() {
-        context.remark("no partition is on the move");
+        context.remark("no reassignment is in progress");
     }
     let copied = |moved: &Reassignment| progress(moved, &sizes).0;
     let total = |moved: &Reassignment| progress(moved, &sizes).1;

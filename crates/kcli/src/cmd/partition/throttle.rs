@@ -83,8 +83,9 @@ impl Throttle {
                 let left = throttle.clear(admin).await;
                 Err(match left.is_empty() {
                     true => failure,
-                    false => failure
-                        .hint("some throttles are left behind: see `kcli partition unthrottle`"),
+                    false => failure.hint(
+                        "some replication throttles are still set: see `kcli partition unthrottle`",
+                    ),
                 })
             }
         }
@@ -156,7 +157,7 @@ impl Throttle {
             let cleared = match up.contains(id) {
                 true => self.clear_broker(admin, *id, before).await,
                 false => Err(Failure::failed(format!(
-                    "broker {id} is down now and keeps its throttle"
+                    "broker {id} is down, so its throttle cannot be removed"
                 ))),
             };
             if let Err(failure) = cleared {
@@ -333,11 +334,11 @@ pub(crate) fn of_topic(name: &str) -> Resource {
 
 /// Reads a rate: `10MB/s`, `512k`, `1048576`.
 pub(crate) fn rate(text: &str) -> Result<u64, String> {
-    let wrong = || format!("{text:?}: write bytes a second, as 10MB/s");
+    let wrong = || format!("{text:?}: expected bytes per second, such as 10MB/s");
     match quantity::bytes(text.trim().trim_end_matches("/s")).ok_or_else(wrong)? {
-        0 => Err(format!("{text:?}: a throttle is more than nothing")),
+        0 => Err(format!("{text:?}: the throttle must be greater than 0")),
         rate if i64::try_from(rate).is_ok() => Ok(rate),
-        _ => Err(format!("{text:?}: a throttle is less than that")),
+        _ => Err(format!("{text:?}: the throttle is too large")),
     }
 }
 

@@ -25,7 +25,7 @@ Examples:
   kcli partition transfer cities/0 --to 2       make broker 2 the leader and the preferred leader
   kcli partition transfer cities --to 2         all partitions of the topic with a replica on broker 2";
 
-const LEADS_NOT: &str = "it may have failed meanwhile: see `kcli partition list`";
+const LEADS_NOT: &str = "the broker may have failed in the meantime: see `kcli partition list`";
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long a new leader may take to show in the metadata.
 const SHOWN_WITHIN: Duration = Duration::from_secs(10);
@@ -86,19 +86,20 @@ fn may_lead(partition: &Partition, moving: Option<&Reassignment>, to: i32) -> Re
     if let Some(moving) = moving {
         // Reordering the replicas would cancel that move.
         return Err(format!(
-            "it is on its way to {}; wait until it is there, or cancel that",
+            "the partition is being reassigned to {}; wait for the reassignment, or cancel it",
             list(&moving.target())
         ));
     }
     if !partition.replicas.contains(&to) {
         let replicas = list(&partition.replicas);
         return Err(format!(
-            "broker {to} has no replica of it (they are on {replicas}); move it there first"
+            "broker {to} has no replica of the partition (replicas: {replicas}); reassign the \
+             partition first"
         ));
     }
     if !partition.isr.contains(&to) {
         return Err(format!(
-            "broker {to} is not in sync (in sync are {})",
+            "broker {to} is not in sync (ISR: {})",
             list(&partition.isr)
         ));
     }
@@ -154,7 +155,10 @@ async fn carry_out(admin: &Admin, orders: &[Order], to: i32) -> Result<Vec<Item>
                     .with("LEADER", to)
             }
             None => {
-                let message = format!("{}: broker {to} was elected and does not lead", text(name));
+                let message = format!(
+                    "{}: broker {to} was elected but is not the leader",
+                    text(name)
+                );
                 Item::failed(text(name), Failure::failed(message).hint(LEADS_NOT))
             }
         });
@@ -212,6 +216,6 @@ mod tests {
             removing: vec![2],
         };
         let refused = may_lead(&partition, Some(&moving), 2).expect_err("it moves");
-        assert!(refused.contains("on its way to 1,3"), "{refused}");
+        assert!(refused.contains("being reassigned to 1,3"), "{refused}");
     }
 }

@@ -54,7 +54,7 @@ pub(super) async fn run(context: &Context) -> Result {
     let moving = admin.list_reassignments(None).await?;
     if !moving.is_empty() {
         context.remark(&format!(
-            "note: {} partitions are on the move and go on without a throttle",
+            "note: {} partitions are being reassigned and continue without a throttle",
             moving.len()
         ));
     }
@@ -86,7 +86,7 @@ pub(super) async fn run(context: &Context) -> Result {
         });
     }
     if items.is_empty() && !context.output.format.is_json() {
-        context.remark("there is no throttle");
+        context.remark("no replication throttle is set");
     }
     items::finish(context, "RESOURCE", &items)
 }

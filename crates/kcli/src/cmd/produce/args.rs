@@ -174,7 +174,7 @@ impl Produce {
 }
 
 pub(crate) fn codec(text: &str) -> Result<Compression, String> {
-    Compression::from_name(text).ok_or("know none, gzip, snappy, lz4 and zstd".to_owned())
+    Compression::from_name(text).ok_or("expected none, gzip, snappy, lz4 or zstd".to_owned())
 }
 
 pub(crate) fn acks(text: &str) -> Result<Acks, String> {
@@ -182,7 +182,7 @@ pub(crate) fn acks(text: &str) -> Result<Acks, String> {
         "all" | "-1" => Ok(Acks::All),
         "1" => Ok(Acks::Leader),
         "0" => Ok(Acks::None),
-        _ => Err("know all, 1 and 0".to_owned()),
+        _ => Err("expected all, 1 or 0".to_owned()),
     }
 }
 
@@ -191,7 +191,7 @@ pub(crate) fn rate(text: &str) -> Result<f64, String> {
     let number = text.strip_suffix("/s").unwrap_or(text);
     match number.parse::<f64>() {
         Ok(rate) if rate > 0.0 && rate.is_finite() => Ok(rate),
-        _ => Err("write events a second, for example 500 or 500/s".to_owned()),
+        _ => Err("expected records per second, for example 500 or 500/s".to_owned()),
     }
 }
 

@@ -174,7 +174,7 @@ impl Deliveries {
                 note_hints(failure);
             }
         } else if self.failed_count == TOLD_MAX as u64 + 1 {
-            note("error: further events failed; they are only counted");
+            note("error: more records failed; they are counted but not listed");
         }
     }
 
@@ -242,13 +242,13 @@ impl Deliveries {
             return;
         }
         let seconds = self.started.elapsed().as_secs_f64();
-        let events = if self.tally.written_count == 1 {
-            "event"
+        let records = if self.tally.written_count == 1 {
+            "record"
         } else {
-            "events"
+            "records"
         };
         let (count, result) = (self.tally.written_count, self.result());
-        let mut line = format!("{count} {events} {result} to {topic}");
+        let mut line = format!("{count} {records} {result} to {topic}");
         if !self.is_dry_run && count >= 1000 && seconds > 0.0 {
             #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
             let (rate, mb) = (
@@ -256,7 +256,7 @@ impl Deliveries {
                 self.written_bytes as f64 / 1e6 / seconds,
             );
             line.push_str(&format!(
-                " in {seconds:.1} s ({rate:.0} events/s, {mb:.1} MB/s)"
+                " in {seconds:.1} s ({rate:.0} records/s, {mb:.1} MB/s)"
             ));
         }
         if self.failed_count > 0 {

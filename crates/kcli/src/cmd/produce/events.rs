@@ -42,7 +42,7 @@ impl Events {
                 self.topic
             );
             return Err(Failure::failed(message)
-                .hint("without a partition the key decides: leave \"partition\" out, and -p"));
+                .hint("to partition by key, omit the \"partition\" field and -p"));
         }
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
         let size_bytes = BatchBuilder::record_size_max(key, value, &record.headers);
@@ -58,6 +58,7 @@ impl Events {
 
 /// The failure for a record that does not fit into a request, with hints.
 pub(super) fn too_large(error: client::Error) -> Failure {
-    Failure::from(error)
-        .hint("allow more with -X max.request.size=BYTES, and max.message.bytes of the topic")
+    Failure::from(error).hint(
+        "raise the limit with -X max.request.size=BYTES, and raise the topic's max.message.bytes",
+    )
 }

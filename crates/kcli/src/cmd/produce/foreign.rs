@@ -22,8 +22,9 @@ pub(super) fn refusal(first_line: &[u8], file: &str) -> Option<Failure> {
 pub(super) fn remark(first_line: &[u8], file: &str) -> Option<String> {
     (first_line == CSV_HEADER.trim_end().as_bytes()).then(|| {
         format!(
-            "note: {file} is what `consume -o csv` writes, and each of its lines becomes an event as it stands; to write \
-             the events again, use -o jsonl there and --json-lines here"
+            "note: {file} looks like the output of `consume -o csv`, and each line becomes a \
+             record value unchanged; to restore the original records, export them with -o jsonl \
+             and produce them with --json-lines"
         )
     })
 }

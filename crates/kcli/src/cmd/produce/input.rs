@@ -61,7 +61,7 @@ impl Input {
         let failure = |error: &dyn std::fmt::Display| Failure::usage(format!("{name}: {error}"));
         let file = text_file::open(path).map_err(|error| failure(&error))?;
         if file.metadata().is_ok_and(|found| found.is_dir()) {
-            return Err(failure(&"a folder, no file"));
+            return Err(failure(&"is a directory, not a file"));
         }
         Ok(Self::File(file, name))
     }
@@ -160,7 +160,7 @@ impl Reading {
         }
         // A file with single carriage returns may be one event on purpose: HL7 messages look like that.
         if count == 1 && has_returns && !self.is_quiet {
-            note(&format!("note: {name} is one event; {}", old_lines()));
+            note(&format!("note: {name} is a single record; {}", old_lines()));
         }
         file.seek(SeekFrom::Start(start)).map_err(trouble)?;
         Ok(())
@@ -218,7 +218,7 @@ impl Reading {
 }
 
 fn old_lines() -> String {
-    r"if its lines end as on an old Mac, add -D '\r'".to_owned()
+    r"if its lines end in a carriage return (CR) only, add -D '\r'".to_owned()
 }
 
 fn prompt() {

@@ -43,9 +43,10 @@ const INCOMPLETE: [(&str, &str); 5] = [
 const EXPORT_WHOLE: &str = "export whole records with: kcli consume TOPIC --from-beginning --exit-at-end \
                             --isolation-level read_committed -o jsonl";
 
-const AS_IT_IS: &str = "if each line is an event as it stands, leave --json-lines out";
+const AS_IT_IS: &str = "to produce each line unchanged as a record value, omit --json-lines";
 
-const OF_KCAT: &str = "give its lines our names: jq -c '{key, value: .payload, timestamp: .ts}' FILE | kcli produce TOPIC --json-lines";
+const OF_KCAT: &str = "rename its fields: jq -c '{key, value: .payload, timestamp: .ts}' FILE | \
+                       kcli produce TOPIC --json-lines";
 
 /// A JSON object whose values keep their text, so that numbers of any length stay exact.
 #[derive(Debug, Default)]
@@ -90,18 +91,19 @@ impl<'de> Deserialize<'de> for Fields<'de> {
 pub(crate) fn parse(line: &[u8]) -> Result<Parsed> {
     let json: &RawValue = serde_json::from_slice(line).map_err(|error| no_json(line, &error))?;
     let fields: Fields<'_> = serde_json::from_str(json.get())
-        .map_err(|_error| Failure::failed("no JSON object").hint(AS_IT_IS))?;
+        .map_err(|_error| Failure::failed("not a JSON object").hint(AS_IT_IS))?;
     check_names(&fields)?;
     check_whole(&fields)?;
     fields_of(&fields).map_err(Failure::failed)
 }
 
 fn no_json(line: &[u8], error: &serde_json::Error) -> Failure {
-    let failure = Failure::failed(format!("no JSON: {error}"));
+    let failure = Failure::failed(format!("invalid JSON: {error}"));
     // The line may be the beginning of a list, or of an object that spans several lines.
     let is_begun = error.is_eof() && matches!(line.trim_ascii_start().first(), Some(b'[' | b'{'));
     failure.hint_if(is_begun.then(|| {
-        "an event must stand on one line, as -o jsonl writes it; `jq -c '.[]'` makes lines of a list"
+        "each record must be on one line, as -o jsonl writes it; `jq -c '.[]'` converts an array \
+         to lines"
             .to_owned()
     }))
 }
@@ -118,7 +120,7 @@ fn check_names(fields: &Fields<'_>) -> Result {
         }
         None => {
             let is_ours = fields.names().all(|name| FIELDS.contains(&name));
-            let delete = "an event that deletes its key is written with \"value\":null";
+            let delete = "a tombstone is written as \"value\":null";
             Failure::failed("no field \"value\"").hint_if(is_ours.then(|| delete.to_owned()))
         }
     };
@@ -189,13 +191,16 @@ fn number<T: FromStr>(raw: Option<&RawValue>, refusal: &str) -> Result<Option<T>
 fn fields_of(fields: &Fields<'_>) -> Result<Parsed, String> {
     let timestamp_ms = number(
         fields.get("timestamp"),
-        "timestamp: no number of milliseconds",
+        "timestamp: expected a number of milliseconds",
     )?;
     Ok(Parsed {
         key: bytes(fields.get("key"), fields.get("keyEncoding"), "key")?,
         value: bytes(fields.get("value"), fields.get("valueEncoding"), "value")?,
         headers: headers(fields.get("headers"))?,
-        partition: number(fields.get("partition"), "partition: no partition number")?,
+        partition: number(
+            fields.get("partition"),
+            "partition: expected a partition number",
+        )?,
         timestamp_ms: timestamp_ms.filter(|ms| *ms >= 0),
     })
 }
@@ -227,7 +232,7 @@ fn bytes(
     what: &str,
 ) -> Result<Option<Bytes>, String> {
     let unknown =
-        |encoding: &str| format!("{what}: encoding {encoding} is not known, only {BASE64:?}");
+        |encoding: &str| format!("{what}: unknown encoding {encoding}; expected {BASE64:?}");
     let is_base64 = match read(encoding, what)? {
         Field::Null => false,
         Field::Text(name) if name == BASE64 => true,
@@ -239,7 +244,7 @@ fn bytes(
         Field::Null => Ok(None),
         Field::Text(text) if is_base64 => match from_base64(&text) {
             Some(bytes) => Ok(Some(bytes.into())),
-            None => Err(format!("{what}: no base64")),
+            None => Err(format!("{what}: invalid base64")),
         },
         Field::Text(text) => Ok(Some(Bytes::from(text))),
         Field::Other(json) => match compact(json) {
@@ -258,7 +263,7 @@ fn headers(value: Option<&RawValue>) -> Result<Vec<RecordHeader>, String> {
         return items.into_iter().map(header).collect();
     }
     let fields: Fields<'_> = serde_json::from_str(text)
-        .map_err(|_error| "headers: neither a list nor an object".to_owned())?;
+        .map_err(|_error| "headers: expected an array or an object".to_owned())?;
     let fields = fields.0.into_iter().map(|(name, value)| {
         let value = bytes(Some(value), None, &name)?;
         Ok(RecordHeader::new(name.as_str(), value))
@@ -268,14 +273,14 @@ fn headers(value: Option<&RawValue>) -> Result<Vec<RecordHeader>, String> {
 
 fn header(item: &RawValue) -> Result<RecordHeader, String> {
     let fields: Fields<'_> =
-        serde_json::from_str(item.get()).map_err(|_error| "headers: an entry without key")?;
+        serde_json::from_str(item.get()).map_err(|_error| "headers: an entry has no key")?;
     if let Some((name, meant)) = slip(&fields, &HEADER_FIELDS) {
         return Err(format!(
             "headers: unknown field {name:?}, did you mean {meant}?"
         ));
     }
     let Field::Text(name) = read(fields.get("key"), "headers")? else {
-        return Err("headers: an entry without key".to_owned());
+        return Err("headers: an entry has no key".to_owned());
     };
     // A header may have no value, but a field with another name was probably meant to be its value.
     if fields.get("value").is_none()
@@ -356,7 +361,7 @@ mod tests {
         ] {
             let refused = parse(line.as_bytes()).expect_err(line);
             let hints = refused.hints.join("\n");
-            assert!(hints.contains("leave --json-lines out"), "{line}: {hints}");
+            assert!(hints.contains("omit --json-lines"), "{line}: {hints}");
         }
         let refused = parse(br#"{"key":"pan","Value":"1,35"}"#).expect_err("a capital letter");
         assert_eq!(refused.message, "unknown field \"Value\"");
@@ -419,8 +424,8 @@ mod tests {
     #[test]
     fn nonsense_is_named() {
         for (line, part) in [
-            ("nope", "no JSON"),
-            ("[]", "no JSON object"),
+            ("nope", "invalid JSON"),
+            ("[]", "not a JSON object"),
             (r#"{"value":1,"partition":"x"}"#, "partition"),
             (r#"{"value":1,"partition":2147483648}"#, "partition"),
             (r#"{"value":"!","valueEncoding":"base64"}"#, "base64"),
@@ -428,7 +433,7 @@ mod tests {
                 r#"{"value":"ff","valueEncoding":"hex"}"#,
                 "encoding \"hex\"",
             ),
-            (r#"{"value":1,"headers":[{}]}"#, "without key"),
+            (r#"{"value":1,"headers":[{}]}"#, "has no key"),
             (
                 r#"{"value":1,"headers":[{"key":"a","val":"b"}]}"#,
                 "unknown field \"val\"",

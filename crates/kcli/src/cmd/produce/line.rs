@@ -123,7 +123,7 @@ impl HeadersFormat {
                 )));
             };
             let name = std::str::from_utf8(&name);
-            let name = name.map_err(|_e| Failure::failed("the name of a header is no UTF-8"))?;
+            let name = name.map_err(|_e| Failure::failed("a header name is not valid UTF-8"))?;
             parsed.push(RecordHeader::new(name, nullable(value)));
             rest = behind;
         }

@@ -55,7 +55,7 @@ impl<'a, R: BufRead> Lines<'a, R> {
                 return Ok(self.cut());
             }
             if self.pending.len() > LINE_BYTES_MAX {
-                return Err(std::io::Error::other("a line of more than 1 GiB"));
+                return Err(std::io::Error::other("the line is longer than 1 GiB"));
             }
         }
         Ok(Vec::new())

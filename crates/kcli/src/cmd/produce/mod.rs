@@ -81,7 +81,7 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
             };
             let id = &transaction.transactional_id;
             context.remark(&format!(
-                "one line is one event of transaction {id}; Ctrl-D {verb}"
+                "each line is a record in transaction {id}; Ctrl-D {verb}"
             ));
         }
         let chunks = input::start(input, reading, Arc::clone(&events));
@@ -90,7 +90,7 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
             .await;
     }
     if is_prompting {
-        context.remark("one line is one event; Ctrl-D ends");
+        context.remark("each line is a record; press Ctrl-D to finish");
     }
     let mut deliveries = Deliveries::new(events.produce.print_offsets, context);
     let sending = Sending {

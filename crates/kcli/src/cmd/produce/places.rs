@@ -66,7 +66,7 @@ impl fmt::Display for Places {
         f.write_str(&stretches.collect::<Vec<_>>().join("; "))?;
         match self.further_count {
             0 => Ok(()),
-            count => write!(f, "; and {count} further events"),
+            count => write!(f, "; and {count} more records"),
         }
     }
 }
@@ -88,7 +88,7 @@ mod tests {
             places.add(&Place::new("b", line));
         }
         assert!(
-            places.to_string().ends_with("; and 33 further events"),
+            places.to_string().ends_with("; and 33 more records"),
             "{places}"
         );
     }

@@ -60,7 +60,7 @@ impl Reader {
             "ignore.error" => self.ignores_errors = is_true,
             _ => {
                 let message = format!("--reader-property {key}: not supported");
-                return Err(Failure::usage(message).hint(format!("know {}", KEYS.join(", "))));
+                return Err(Failure::usage(message).hint(format!("available: {}", KEYS.join(", "))));
             }
         }
         Ok(())

@@ -28,10 +28,10 @@ impl Tally {
             return Some("nothing was written".to_owned());
         };
         Some(match next {
-            None => format!("{written}, all{except}: write only those again"),
+            None => format!("{written}, all{except}: produce only those again"),
             Some(next) => format!(
-                "{written}, all before {next}{except}: go on there, and none is written twice \
-                 (`tail -n +{}` gives the rest of a file)",
+                "{written}, all before {next}{except}: resume there to avoid duplicates (`tail -n \
+                 +{}` prints the rest of a file)",
                 next.line
             ),
         })
@@ -40,19 +40,23 @@ impl Tally {
     fn written(&self) -> Option<String> {
         match self.written_count {
             0 => None,
-            1 => Some("1 event is written".to_owned()),
-            count => Some(format!("{count} events are written")),
+            1 => Some("1 record is written".to_owned()),
+            count => Some(format!("{count} records are written")),
         }
     }
 
     fn in_doubt(&self, next: Option<&Place>) -> String {
         let refused = (!self.refused.is_empty()).then(|| format!("not written: {}", self.refused));
-        let unconfirmed = format!("not confirmed, may be written: {}", self.unconfirmed);
+        let unconfirmed = format!(
+            "not acknowledged, but possibly written: {}",
+            self.unconfirmed
+        );
         let unsent = next.map(|next| format!("not sent: {next}, and all after it"));
         let parts = [self.written(), refused, Some(unconfirmed), unsent];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
         format!(
-            "{}. Before you write again what is not confirmed, look whether the topic has it",
+            "{}. Before you produce the unacknowledged records again, check whether the topic has \
+             them",
             parts.join("; ")
         )
     }
@@ -87,15 +91,16 @@ mod tests {
 
     #[test]
     fn what_was_sent_and_not_acknowledged_may_be_written() {
-        let look = "Before you write again what is not confirmed, look whether the topic has it";
+        let look =
+            "Before you produce the unacknowledged records again, check whether the topic has them";
         assert_eq!(
             remedy(0, &[], &[1, 2], None),
-            format!("not confirmed, may be written: a, lines 1-2. {look}")
+            format!("not acknowledged, but possibly written: a, lines 1-2. {look}")
         );
         assert_eq!(
             remedy(2, &[3], &[4], Some(6)),
             format!(
-                "2 events are written; not written: a, line 3; not confirmed, may be written: a, line 4; \
+                "2 records are written; not written: a, line 3; not acknowledged, but possibly written: a, line 4; \
                  not sent: a, line 6, and all after it. {look}"
             )
         );
@@ -108,9 +113,9 @@ mod tests {
         assert_eq!(remedy(0, &[], &[], Some(1)), "nothing was written");
         assert_eq!(
             remedy(1, &[2], &[], None),
-            "1 event is written, all except a, line 2: write only those again"
+            "1 record is written, all except a, line 2: produce only those again"
         );
         let on = remedy(2, &[], &[], Some(3));
-        assert!(on.contains("all before a, line 3: go on there"), "{on}");
+        assert!(on.contains("all before a, line 3: resume there"), "{on}");
     }
 }

@@ -34,7 +34,8 @@ pub(super) async fn check_level(client: &Client) -> Result {
     let versions = Admin::new(client.clone()).api_versions(None).await?;
     match versions.finalized_features.get(RAUDAL_VERSION) {
         Some(level) if *level < TRANSACTIONS_SINCE => Err(Failure::failed(format!(
-            "transactions need {RAUDAL_VERSION} {TRANSACTIONS_SINCE}, and the cluster has {level}"
+            "transactions require {RAUDAL_VERSION} {TRANSACTIONS_SINCE}, but the cluster has \
+             {level}"
         ))
         .hint("upgrade all nodes, then: kcli cluster upgrade")),
         _ => Ok(()),
@@ -182,10 +183,9 @@ impl<'a> Transactions<'a> {
         let age = open.began.elapsed();
         if age >= self.config.timeout {
             let timeout = quantity::duration(self.config.timeout);
-            let message = format!("the transaction was open for {timeout}, which is its timeout");
-            return Err(Failure::failed(message).hint(
-                "allow more with --transaction-timeout, or commit parts with --commit-every",
-            ));
+            let message = format!("the transaction timed out after {timeout}");
+            return Err(Failure::failed(message)
+                .hint("raise --transaction-timeout, or commit in parts with --commit-every"));
         }
         match self.events.produce.transaction.commit_every {
             Some(Every::Events(count)) if open.event_count >= count => self.end().await,
@@ -240,7 +240,8 @@ impl<'a> Transactions<'a> {
             Some(Err(TransactionError::CommitUnknown(_) | TransactionError::OutcomeLost(_))) => {
                 let (before, last) = (self.event_count, self.open.map_or(0, |it| it.event_count));
                 return failure.hint(format!(
-                    "the last {} may be committed, all or none, after {before} that are: see `kcli txn describe {id}`",
+                    "the outcome of the last transaction ({}) is unknown, and {before} were \
+                     committed before it: see `kcli txn describe {id}`",
                     counted(last)
                 ));
             }
@@ -251,7 +252,7 @@ impl<'a> Transactions<'a> {
         let committed = match &self.resume {
             None => "nothing is committed".to_owned(),
             Some(next) => format!(
-                "{} committed, all before {next}: go on there, and none is written twice",
+                "{} committed, all before {next}: resume there to avoid duplicates",
                 counted(self.event_count)
             ),
         };
@@ -284,5 +285,5 @@ fn failure_of(error: TransactionError) -> Failure {
 }
 
 fn counted(count: u64) -> String {
-    format!("{count} {}", if count == 1 { "event" } else { "events" })
+    format!("{count} {}", if count == 1 { "record" } else { "records" })
 }

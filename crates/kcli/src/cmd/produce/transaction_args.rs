@@ -46,8 +46,10 @@ impl TransactionArgs {
         match self.commit_every {
             Some(Every::Time(time)) if time >= timeout => {
                 let timeout = quantity::duration(timeout);
-                let message = format!("--commit-every must be shorter than the timeout, {timeout}");
-                Err(Failure::usage(message).hint("allow more with --transaction-timeout"))
+                let message = format!(
+                    "--commit-every must be shorter than the transaction timeout of {timeout}"
+                );
+                Err(Failure::usage(message).hint("raise --transaction-timeout"))
             }
             _ => Ok(()),
         }
@@ -72,7 +74,7 @@ fn every(text: &str) -> Result<Every, String> {
     match (text.parse(), when::duration(text)) {
         (Ok(count @ 1..), _) => Ok(Every::Events(count)),
         (Err(_), Ok(time)) if !time.is_zero() => Ok(Every::Time(time)),
-        _ => Err("write a number of events or a time, for example 1000 or 5s".to_owned()),
+        _ => Err("expected a number of records or a duration, for example 1000 or 5s".to_owned()),
     }
 }
 

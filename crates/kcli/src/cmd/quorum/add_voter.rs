@@ -50,8 +50,8 @@ pub(super) async fn add(add: AddVoter, context: &Context) -> Result {
     }
     refuse_fixed(&quorum)?;
     let directory_id = wanted.ok_or_else(|| {
-        Failure::failed(format!("node {} does not follow the quorum", add.id))
-            .hint("start its controller first, or name its disk with --directory-id (its meta.properties has it)")
+        Failure::failed(format!("node {} is not an observer of the quorum", add.id))
+            .hint("start its controller first, or specify --directory-id (see its meta.properties)")
     })?;
     let advertised = match add.endpoint.is_empty() && !is_listed(&quorum, add.id) {
         true => advertised(&admin, add.id).await,
@@ -61,7 +61,7 @@ pub(super) async fn add(add: AddVoter, context: &Context) -> Result {
     let (before, after) = (quorum.voters.len(), quorum.voters.len() + 1);
     if after.is_multiple_of(2) {
         context.remark(&format!(
-            "note: {after} voters survive no more failures than {}; add another one",
+            "note: {after} voters tolerate no more failures than {}; add another one",
             after - 1
         ));
     }
@@ -88,15 +88,16 @@ pub(super) async fn add(add: AddVoter, context: &Context) -> Result {
 pub(crate) async fn let_in(admin: &Admin, id: i32, known: Listeners) -> Result {
     let quorum = admin.describe_quorum().await?;
     let directory_id = directory_of(&quorum.observers, id)
-        .ok_or_else(|| Failure::failed(format!("node {id} does not follow the quorum")))?;
+        .ok_or_else(|| Failure::failed(format!("node {id} is not an observer of the quorum")))?;
     let listeners = match known.is_empty() {
         true => advertised(admin, id).await,
         false => known,
     };
     if listeners.is_empty() {
-        let message = format!("where do the voters reach node {id}?");
+        let message = format!("the endpoint of node {id} is unknown");
         return Err(Failure::failed(message).hint(format!(
-            "write the address of its controller listener: kcli quorum add-voter {id} --endpoint HOST:PORT"
+            "specify the address of its controller listener: kcli quorum add-voter {id} \
+             --endpoint HOST:PORT"
         )));
     }
     let added = admin.add_voter(id, directory_id, &listeners).await;
@@ -114,10 +115,11 @@ fn votes(voters: &[QuorumReplica], id: i32, wanted: Option<Uuid>) -> Result<bool
     };
     match (known(voter.directory_id), wanted) {
         (Some(votes), Some(wanted)) if votes != wanted => Err(Failure::failed(format!(
-            "node {id} votes with another disk: {votes}, not {wanted}"
+            "node {id} is already a voter with another directory id: {votes}, not {wanted}"
         ))
         .hint(format!(
-            "if that disk is lost, take its vote first: kcli quorum remove-voter {id} --directory-id {votes}"
+            "if that disk is lost, remove the old voter first: kcli quorum remove-voter {id} \
+             --directory-id {votes}"
         ))),
         _ => Ok(true),
     }
@@ -138,10 +140,10 @@ fn listeners(
             (false, _) => Ok(own),
             (true, false) => Ok(advertised),
             (true, true) => Err(Failure::usage(format!(
-                "where do the voters reach node {}?",
+                "the endpoint of node {} is unknown",
                 add.id
             ))
-            .hint("write --endpoint HOST:PORT, the address of its controller listener")),
+            .hint("specify the address of its controller listener with --endpoint HOST:PORT")),
         };
     }
     let name_of_all = known.map(|listener| listener.name.as_str()).next();

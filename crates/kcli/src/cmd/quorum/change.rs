@@ -17,12 +17,19 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// Refuses a change if the voters have no directory ids: then they are configured statically and cannot change.
 pub(super) fn refuse_fixed(quorum: &QuorumDescription) -> Result {
-    match quorum.voters.iter().all(|voter| voter.directory_id.is_zero()) {
+    match quorum
+        .voters
+        .iter()
+        .all(|voter| voter.directory_id.is_zero())
+    {
         false => Ok(()),
         true => Err(Failure::failed(
-            "the voters of this quorum cannot change: they are fixed in its configuration",
+            "the voters cannot be changed: this quorum is static (controller.quorum.voters)",
         )
-        .hint("Apache Kafka takes kraft.version 1 for that, and controller.quorum.bootstrap.servers instead of controller.quorum.voters")),
+        .hint(
+            "Apache Kafka requires kraft.version 1 for a dynamic quorum, and \
+             controller.quorum.bootstrap.servers instead of controller.quorum.voters",
+        )),
     }
 }
 
@@ -50,11 +57,10 @@ pub(super) async fn outcome(
 
 fn unsure(mut failure: Failure) -> Failure {
     if failure.exit == Exit::Unreachable {
-        failure.message += "; the change may have been accepted all the same";
-        failure.hints.insert(
-            0,
-            "look before you try again: `kcli quorum voters`".to_owned(),
-        );
+        failure.message += "; the change may have been applied anyway";
+        failure
+            .hints
+            .insert(0, "check `kcli quorum voters` before you retry".to_owned());
     }
     failure
 }
@@ -83,9 +89,9 @@ mod tests {
     fn an_order_without_an_answer_is_not_told_as_refused() {
         let silent = Failure::new(
             Exit::Unreachable,
-            "RemoveRaftVoter: no success within 6000 ms",
+            "RemoveRaftVoter: timed out after 6000 ms",
         );
-        assert!(unsure(silent).message.contains("may have been accepted"));
+        assert!(unsure(silent).message.contains("may have been applied"));
         let refused = unsure(Failure::failed("no"));
         assert_eq!(refused.message, "no");
     }

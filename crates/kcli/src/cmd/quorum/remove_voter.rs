@@ -44,8 +44,8 @@ pub(super) async fn remove(remove: RemoveVoter, context: &Context) -> Result {
         .map(|voter| voter.node_id.to_string())
         .collect();
     let no_voter = || {
-        Failure::failed(format!("node {} is no voter", remove.id))
-            .hint(format!("voters are {}", voters.join(", ")))
+        Failure::failed(format!("node {} is not a voter", remove.id))
+            .hint(format!("current voters: {}", voters.join(", ")))
     };
     let directory_id = match remove.directory_id {
         Some(id) => id,
@@ -67,7 +67,7 @@ pub(super) async fn remove(remove: RemoveVoter, context: &Context) -> Result {
     }
     context
         .confirm(&format!(
-            "take the vote from node {}, so that {after} voters are left and {may_fail} may fail",
+            "remove node {} from the quorum, leaving {after} voters of which {may_fail} may fail",
             remove.id
         ))
         .await?;
@@ -94,7 +94,7 @@ pub(crate) async fn take(admin: &Admin, id: i32, directory_id: Uuid, context: &C
         Err(failure) if is_unknown => {
             let voters = quorum.voters.iter().map(|voter| voter.node_id.to_string());
             let voters: Vec<String> = voters.collect();
-            Err(failure.hint(format!("voters are {}", voters.join(", "))))
+            Err(failure.hint(format!("current voters: {}", voters.join(", "))))
         }
         removed => removed,
     }
@@ -144,13 +144,13 @@ fn without(quorum: &QuorumDescription, id: i32, silent: &[i32]) -> Result<usize>
     };
     let lost = silent.first().copied().unwrap_or_default();
     Err(Failure::failed(format!(
-        "without node {id} there is no majority: voters {} are left, and nothing is heard of {}",
+        "without node {id} there is no majority: voters {} would remain, with no response from {}",
         list(&left),
         list(&silent)
     ))
-    .hint("bring it back first: see `kcli quorum status`")
+    .hint("restart the unresponsive voter first: see `kcli quorum status`")
     .hint(format!(
-        "or take the vote from it, if it is lost for good: kcli quorum remove-voter {lost}"
+        "or, if it is permanently lost, remove it from the quorum: kcli quorum remove-voter {lost}"
     )))
 }
 

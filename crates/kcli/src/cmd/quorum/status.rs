@@ -53,7 +53,7 @@ fn tolerance(may_fail: usize, voter_count: usize, lagging: &[(i32, String)]) -> 
     }
     match voter_count.is_multiple_of(2) {
         true => Cell::from(format!(
-            "{of} (an odd number would do as well with one less)"
+            "{of} (one voter fewer would tolerate as many failures)"
         )),
         false => Cell::from(of),
     }

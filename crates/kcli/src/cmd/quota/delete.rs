@@ -68,7 +68,7 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
                     note(&format!("{name}: {}={}", limit::word(*kind), limit.get()));
                 }
             }
-            context.confirm("lift these limits").await?;
+            context.confirm("delete these quotas").await?;
         }
         let gone: Vec<_> = limits.keys().map(|kind| (*kind, None)).collect();
         let altered = admin.alter_quota(&clients, &gone, context.is_dry_run);

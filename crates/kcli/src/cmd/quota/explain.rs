@@ -58,12 +58,15 @@ pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
     list::tell_unknown(listing.unknown_count);
     let any = |is: &dyn Fn(&Clients) -> bool| listing.quotas.iter().any(|(it, ..)| is(it));
     if explain.client.is_none() && any(&|clients| asker.may_be_client(clients)) {
-        context.remark("note: some quotas are for certain clients only: see --client");
+        context.remark("note: some quotas apply only to certain client ids: see --client");
     }
     if explain.ip.is_none() && any(&|clients| is_named(clients.ip.as_ref())) {
-        context.remark("note: some quotas are for certain addresses only: see --ip");
+        context.remark("note: some quotas apply only to certain IP addresses: see --ip");
     }
-    context.remark("note: each broker counts for itself: three of them may give three times as much. Mutations count where the controller is");
+    context.remark(
+        "note: each broker enforces quotas separately, so three brokers allow up to three times \
+         as much. The controller enforces the mutation quota",
+    );
     Ok(())
 }
 

@@ -72,9 +72,11 @@ fn value(kind: Kind, text: &str) -> Result<Limit, String> {
     };
     let word = word(kind);
     let limit = value.and_then(Limit::new);
-    match limit.ok_or_else(|| format!("{word}={text}: write it as {word}={example}"))? {
+    match limit
+        .ok_or_else(|| format!("{word}={text}: expected a value such as {word}={example}"))?
+    {
         limit if limit.get() > 0.0 => Ok(limit),
-        _ => Err(format!("{word}={text}: a limit is more than nothing")),
+        _ => Err(format!("{word}={text}: a quota must be greater than 0")),
     }
 }
 
@@ -85,7 +87,7 @@ pub(super) fn kind(text: &str) -> Result<Kind, String> {
     ALL.into_iter().find(named).ok_or_else(|| {
         let words = ALL.map(word);
         let meant = did_you_mean(&plain, words.into_iter().chain(ALL.map(Kind::key)));
-        let known = format!("know {}", words.join(", "));
+        let known = format!("available: {}", words.join(", "));
         meant.map_or(known.clone(), |meant| format!("{meant} {known}"))
     })
 }
@@ -96,7 +98,7 @@ pub(super) fn setting(text: &str) -> Result<(Kind, Limit), String> {
         let example = kind(text).map_or("produce=10MB/s".to_owned(), |kind| {
             format!("{}=VALUE", word(kind))
         });
-        return Err(format!("write a limit with its value, as {example}"));
+        return Err(format!("specify a quota with its value, such as {example}"));
     };
     let kind = kind(name)?;
     Ok((kind, value(kind, limit)?))
@@ -148,11 +150,11 @@ mod tests {
             ("produce", "as produce=VALUE"),
             ("10MB/s", "as produce=10MB/s"),
             ("produc=1k", "did you mean produce"),
-            ("speed=1k", "know produce, consume"),
+            ("speed=1k", "available: produce, consume"),
             ("produce=fast", "as produce=10MB/s"),
             ("produce=10 parsecs", "as produce=10MB/s"),
-            ("produce=0", "more than nothing"),
-            ("request=-1", "more than nothing"),
+            ("produce=0", "greater than 0"),
+            ("request=-1", "greater than 0"),
             ("request=inf", "as request=50%"),
             ("connections=0.5", "as connections=10/s"),
         ] {

@@ -67,7 +67,7 @@ impl List {
 pub(super) fn tell_unknown(count: usize) {
     if count > 0 {
         note(&format!(
-            "warning: {count} more limits are of a kind that this kcli does not know"
+            "warning: {count} more quotas have a type that this version of kcli does not recognize"
         ));
     }
 }

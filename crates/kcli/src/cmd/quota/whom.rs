@@ -72,8 +72,11 @@ impl More {
         match (&self.client, of) {
             (None, _) => Ok(None),
             (Some(id), Some(Kind::User)) => self.name(Kind::Client, id).map(Some),
-            (Some(id), _) => Err(Failure::usage("--client is about a client of a user")
-                .hint(format!("write `user NAME --client {id}`, or `client {id}`"))),
+            (Some(id), _) => Err(
+                Failure::usage("--client applies only to a user quota").hint(format!(
+                    "specify `user NAME --client {id}` or `client {id}`"
+                )),
+            ),
         }
     }
 
@@ -85,7 +88,7 @@ impl More {
         };
         match name {
             "" => Err(Failure::usage("the name is empty")
-                .hint("write default for each that has no quota of its own")),
+                .hint("specify default for all entities without a quota of their own")),
             "default" | "<default>" | "*" if !self.literal => Ok(Name::Default),
             name => Ok(Name::Named(name.into())),
         }
@@ -98,7 +101,7 @@ pub(super) fn kind(text: &str) -> Result<Kind, String> {
         "user" | "users" => Ok(Kind::User),
         "client" | "clients" | "client-id" | "client.id" => Ok(Kind::Client),
         "ip" | "ips" => Ok(Kind::Ip),
-        _ => Err("know user, client and ip".to_owned()),
+        _ => Err("expected user, client or ip".to_owned()),
     }
 }
 
@@ -107,23 +110,30 @@ pub(super) fn check(clients: &Clients, limits: impl Iterator<Item = Limited>) ->
     for kind in limits {
         match (clients.ip.is_some(), kind.is_of_addresses()) {
             (true, false) => {
-                let message = format!("an address has no limit for {}", limit::word(kind));
-                return Err(Failure::usage(message)
-                    .hint("there is connections=10/s; other limits are for users and clients"));
+                let message = format!(
+                    "an IP address cannot have a quota for {}",
+                    limit::word(kind)
+                );
+                return Err(Failure::usage(message).hint(
+                    "IP addresses take only a connection rate, such as connections=10/s; other \
+                     quotas apply to users and clients",
+                ));
             }
             (false, true) => {
                 return Err(Failure::usage(
-                    "connections are limited by the address they come from",
+                    "the connection rate quota applies only to IP addresses",
                 )
-                .hint("write `ip ADDRESS connections=10/s`"));
+                .hint("specify `ip ADDRESS connections=10/s`"));
             }
             _ => {}
         }
     }
     match clients.ip.as_ref().and_then(Name::name) {
         Some(name) if name.parse::<IpAddr>().is_err() => {
-            Err(Failure::usage(format!("{name} is no address"))
-                .hint("write one as 10.1.2.3, or default: quotas know neither ranges nor names"))
+            Err(Failure::usage(format!("{name} is not an IP address")).hint(
+                "specify an address such as 10.1.2.3, or default; quotas support neither ranges \
+                 nor host names",
+            ))
         }
         _ => Ok(()),
     }

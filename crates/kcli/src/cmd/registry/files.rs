@@ -67,13 +67,13 @@ fn read(path: &Path) -> Result<String, String> {
         }
     };
     if read.map_err(|error| error.to_string())? as u64 == FILE_BYTES_MAX {
-        return Err("a schema has less than 1,000,000 bytes".to_owned());
+        return Err("a schema must be smaller than 1,000,000 bytes".to_owned());
     }
     let text = decode(&bytes)?;
     // The registry would take an empty schema for the latest one.
     Some(text)
         .filter(|it| !it.trim().is_empty())
-        .ok_or_else(|| "it is empty".to_owned())
+        .ok_or_else(|| "the schema is empty".to_owned())
 }
 
 /// An XML file that declares Latin-1 is converted, and then declares UTF-8.
@@ -118,7 +118,7 @@ fn guess(path: &Path, text: &str) -> Type {
 fn reference(text: &str) -> Result<Value, String> {
     let (name, rest) = text
         .rsplit_once('=')
-        .ok_or("write NAME=SUBJECT, or NAME=SUBJECT@VERSION")?;
+        .ok_or("expected NAME=SUBJECT or NAME=SUBJECT@VERSION")?;
     let numbered = rest
         .rsplit_once('@')
         .and_then(|(subject, number)| Some((subject, number.parse::<i32>().ok()?)));

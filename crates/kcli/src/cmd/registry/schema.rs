@@ -104,7 +104,7 @@ async fn check(schema: &SchemaFile, context: &Context) -> Result<Report> {
     verdict(&Registry::find(context).await?, &schema.subject, &body).await?;
     Ok(Report::new(
         &json!({ "isCompatible": true }),
-        format!("{} would take it\n", schema.subject),
+        format!("{} would accept this schema\n", schema.subject),
     ))
 }
 
@@ -147,7 +147,7 @@ async fn verdict(registry: &Registry, subject: &str, body: &Value) -> Result {
             .replacen(": '", ": ", 1)
     };
     Err(messages.map(plain).fold(
-        Failure::failed(format!("{subject} does not take this schema")),
+        Failure::failed(format!("{subject} does not accept this schema")),
         Failure::hint,
     ))
 }

@@ -87,7 +87,7 @@ async fn apply(
         .chain(scope.subject.as_deref())
         .collect();
     match new {
-        _ if context.is_dry_run => context.remark("nothing is changed; this holds now:"),
+        _ if context.is_dry_run => context.remark("nothing was changed; the current setting is:"),
         Some(new) => drop(
             registry
                 .call(

@@ -98,7 +98,7 @@ async fn delete(wanted: &Delete, registry: &Registry, context: &Context) -> Resu
         let which = number
             .as_ref()
             .map_or_else(String::new, |it| format!("version {it} of "));
-        let how = if wanted.permanent { " for good" } else { "" };
+        let how = if wanted.permanent { " permanently" } else { "" };
         context
             .confirm(&format!(
                 "delete {which}{}{how}",

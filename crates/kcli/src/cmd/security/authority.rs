@@ -55,7 +55,7 @@ impl Authority {
             let path = dir.join(name);
             std::fs::read_to_string(&path).map_err(|error| {
                 Failure::failed(format!("{}: {error}", path.display()))
-                    .hint("name the folder that `kcli security init` has made with --dir")
+                    .hint("use --dir to specify the directory that `kcli security init` created")
             })
         };
         Self::of(&read(CERTIFICATE)?, &read(KEY)?)
@@ -101,5 +101,5 @@ fn in_years(years: i32) -> time::OffsetDateTime {
 }
 
 fn failed(error: &rcgen::Error) -> Failure {
-    Failure::failed(format!("a certificate cannot be made: {error}"))
+    Failure::failed(format!("cannot generate a certificate: {error}"))
 }

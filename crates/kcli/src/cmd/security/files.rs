@@ -88,7 +88,7 @@ node.id={id}
 log.dirs={data_dir}
 default.replication.factor={factor}
 
-# {who} show each other their certificates.
+# {who} authenticate each other with mTLS.
 listeners={listeners}
 {of_broker}{http}listener.security.protocol.map=CLIENTS:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL
 controller.listener.names=CONTROLLER
@@ -101,10 +101,10 @@ ssl.truststore.location={dir}/ca.pem
 ssl.client.auth=required
 ssl.principal.mapping.rules=RULE:^CN=([^,]+).*$/$1/
 {logins}
-# What a user may do is said with kcli acl create. Without a rule, nothing.
+# Grant permissions with kcli acl create. Without an ACL, access is denied.
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:{ADMIN}{nodes}
-# From this follow the passwords of tokens, which kcli token create makes.
+# The key from which the secrets of delegation tokens (kcli token create) are derived.
 delegation.token.secret.key={token_secret}
 ",
             token_secret = self.token_secret,
@@ -112,7 +112,7 @@ delegation.token.secret.key={token_secret}
             data_dir = node.data_dir,
             factor = brokers.count().min(3),
             who = match node.broker {
-                Some(ports) => format!("Clients log in on port {}. Nodes", ports.clients),
+                Some(ports) => format!("Clients use SASL on port {}. Nodes", ports.clients),
                 None => "Nodes".to_owned(),
             },
             listeners = node.listeners(),
@@ -134,7 +134,7 @@ delegation.token.secret.key={token_secret}
     fn logins(&self) -> String {
         format!(
             "
-# Users are made with kcli user create. The administrator has a password here, to make the first one.
+# Create SCRAM users with kcli user create. The administrator uses SASL/PLAIN to create the first.
 listener.name.clients.ssl.client.auth=none
 sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN
 listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \

@@ -112,9 +112,9 @@ fn with(settings: &str, extra: &[(String, String)]) -> Result<String> {
             Some(known) if FREE_KEYS.contains(&&**key) => *known = line,
             _ if known.get(key).is_none() => lines.push(line),
             _ => {
-                let message = format!("{key} is a part of the cluster's security, and set already");
+                let message = format!("{key} is already set by the secured configuration");
                 return Err(Failure::usage(message)
-                    .hint("leave it out; `kcli security init` writes files that you can change"));
+                    .hint("omit it; `kcli security init` writes files that you can edit"));
             }
         }
     }

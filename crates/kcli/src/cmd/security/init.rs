@@ -47,8 +47,8 @@ pub(super) fn run(init: &Init, context: &Context) -> Result {
     check(&init.hosts)?;
     if init.dir.try_exists()? {
         let dir = init.dir.display();
-        return Err(Failure::failed(format!("{dir} exists already")).hint(
-            "name another folder with --dir; `kcli security certify` adds a node to this one",
+        return Err(Failure::failed(format!("{dir} already exists")).hint(
+            "specify another directory with --dir; `kcli security certify` adds a node to this one",
         ));
     }
     let folders = init
@@ -62,7 +62,8 @@ pub(super) fn run(init: &Init, context: &Context) -> Result {
     }
     let written = write_all(&init.dir, &init.members(), &[])?;
     context.remark(
-        "copy each node's folder to the node; `kcli security init --help` has the next steps",
+        "copy each node's directory to that node; see `kcli security init --help` for the next \
+         steps",
     );
     items::finish(context, "FILE", &written)
 }
@@ -71,18 +72,17 @@ fn check(hosts: &[String]) -> Result {
     for (place, host) in hosts.iter().enumerate() {
         let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | ':' | '_');
         if host.is_empty() || !host.chars().all(is_name) {
-            let message = format!("{host:?} is neither a host's name nor an address");
-            return Err(
-                Failure::usage(message).hint("write it without a protocol, as kafka-1.example.com")
-            );
+            let message = format!("{host:?} is neither a host name nor an IP address");
+            return Err(Failure::usage(message)
+                .hint("specify it without a protocol, such as kafka-1.example.com"));
         }
         let is_address = host.parse::<std::net::IpAddr>().is_ok();
         if host.contains(':') && !is_address {
-            let message = format!("{host} has a port, and the ports are 9092 to 9094");
-            return Err(Failure::usage(message).hint("leave the port out"));
+            let message = format!("{host} includes a port, but the ports are always 9092 to 9094");
+            return Err(Failure::usage(message).hint("omit the port"));
         }
         if hosts[..place].contains(host) {
-            return Err(Failure::usage(format!("{host} is named twice")));
+            return Err(Failure::usage(format!("{host} is specified twice")));
         }
     }
     Ok(())

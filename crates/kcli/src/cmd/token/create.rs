@@ -67,7 +67,10 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
         ..made
     };
     context.output.print(&report(&made))?;
-    context.remark("note: the secret is not shown again; those lines take the place of the client's own sasl.* lines");
+    context.remark(
+        "note: the secret is not shown again; these lines replace the sasl.* lines in the \
+         client's properties",
+    );
     Ok(())
 }
 

@@ -20,7 +20,8 @@ impl Visible {
     /// The secret of this one.
     pub(super) fn find(&self, id: &str) -> Result<&TokenHmac> {
         self.0.get(id).ok_or_else(|| {
-            let message = format!("token {id} has ended, or there is none that you may see");
+            let message =
+                format!("token {id} has expired, does not exist, or is not visible to this user");
             Failure::failed(message).hint("see `kcli token list`")
         })
     }

@@ -5,8 +5,8 @@ use security::Principal;
 /// Parses a user's name, also with the type before it: tokens know users only.
 pub(super) fn user(text: &str) -> Result<Principal, String> {
     match text.strip_prefix("User:").unwrap_or(text) {
-        "" => Err("write a user's name".to_owned()),
-        "*" => Err("a token is for certain users: write their names".to_owned()),
+        "" => Err("specify a user name".to_owned()),
+        "*" => Err("a delegation token does not take a wildcard: specify user names".to_owned()),
         name => Ok(Principal::user(name)),
     }
 }

@@ -35,8 +35,10 @@ pub(crate) struct AddPartitions {
 /// Adds partitions.
 pub(crate) async fn run(add: AddPartitions, context: &Context) -> Result {
     if let Some(bare) = add.bare {
-        return Err(Failure::usage(format!("{bare} in all, or {bare} more?"))
-            .hint(format!("write --to {bare} or --by {bare}")));
+        return Err(Failure::usage(format!(
+            "{bare} is ambiguous: it could be the new total or the number of partitions to add"
+        ))
+        .hint(format!("specify --to {bare} or --by {bare}")));
     }
     let admin = context.admin().await?;
     let topic = topics::find(admin.client(), &add.topic).await?;
@@ -45,13 +47,14 @@ pub(crate) async fn run(add: AddPartitions, context: &Context) -> Result {
         (Some(total), _) => total,
         (None, Some(more)) => before + more,
         (None, None) => {
-            return Err(Failure::usage("how many partitions?").hint(format!(
-                "{} has {before}; write --to TOTAL or --by MORE",
+            return Err(Failure::usage("no partition count specified").hint(format!(
+                "{} has {before}; specify --to TOTAL or --by MORE",
                 add.topic
             )));
         }
     };
-    let total = i32::try_from(after).map_err(|_e| Failure::usage("that is too many"))?;
+    let total =
+        i32::try_from(after).map_err(|_e| Failure::usage("the partition count is too large"))?;
     admin
         .create_partitions(&add.topic, total, context.is_dry_run)
         .await?;
@@ -68,6 +71,6 @@ pub(crate) async fn run(add: AddPartitions, context: &Context) -> Result {
         .with("BEFORE", before)
         .with("AFTER", after);
     items::finish(context, "TOPIC", &[item])?;
-    context.remark("note: events with a key may now go to another partition than before");
+    context.remark("note: records with a key may now go to a different partition than before");
     Ok(())
 }

@@ -144,9 +144,9 @@ impl Create {
             .map(|broker| broker.broker.id.to_string())
             .collect();
         let alive = cluster.brokers.len() - fenced.len();
-        let asked = self
-            .replication_factor
-            .map_or(String::new(), |n| format!("asked for {n}, "));
+        let asked = self.replication_factor.map_or(String::new(), |n| {
+            format!("the replication factor is {n}, ")
+        });
         let brokers = match alive {
             1 => "broker is",
             _ => "brokers are",
@@ -174,7 +174,7 @@ impl Create {
             && let Some(alive) = self.replication_hint(admin).await
         {
             context.remark(&format!(
-                "note: {short} partitions of {name} begin with replicas out of sync: {alive}"
+                "note: {short} partitions of {name} start under-replicated: {alive}"
             ));
         }
     }
@@ -185,7 +185,8 @@ impl Create {
         let is_asked = self.replication_factor.is_some() || self.replica_assignment.is_some();
         if !is_asked && created.replication_factor == 1 && brokers > 1 {
             context.remark(&format!(
-                "note: {} has one replica, so it stops when its broker does; -r {brokers} makes more",
+                "note: {} has one replica, so it is offline whenever its broker is down; -r \
+                 {brokers} sets a higher replication factor",
                 created.name
             ));
         }
@@ -210,7 +211,7 @@ fn assignment(text: &str) -> Result<Assignment, String> {
         let ids = part.split(':').map(str::trim);
         ids.map(|id| {
             id.parse::<i32>()
-                .map_err(|_e| format!("{id:?} is no broker id"))
+                .map_err(|_e| format!("{id:?} is not a broker id"))
         })
         .collect()
     };

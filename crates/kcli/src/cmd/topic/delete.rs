@@ -49,8 +49,8 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     };
     // `__consumer_offsets` is named with its content, since deleting it affects all groups.
     let loss = match delete.topics.iter().any(|name| name == OFFSETS) {
-        true => " and the places of all groups of this cluster, which will begin anew",
-        false => " with all events",
+        true => " and the committed offsets of all consumer groups in this cluster",
+        false => " with all records",
     };
     let names = delete.topics.join(", ");
     context

@@ -119,7 +119,7 @@ pub(crate) async fn run(mut describe: Describe, context: &Context) -> Result {
     let admin = context.admin().await?;
     if describe.topics.is_empty() {
         if !describe.filter.is_set() {
-            return Err(Failure::usage("which topic?").hint("see `kcli topic list`"));
+            return Err(Failure::usage("no topic specified").hint("see `kcli topic list`"));
         }
         let cluster = admin.client().all_topics().await?;
         describe.topics = cluster.topics.keys().map(ToString::to_string).collect();
@@ -128,7 +128,7 @@ pub(crate) async fn run(mut describe: Describe, context: &Context) -> Result {
     let standings = match describe.section.contains(&Part::Groups) {
         true if describe.at.is_some() => {
             return Err(Failure::usage(
-                "groups have no history: leave out --at, or the section groups",
+                "no history is kept for groups: omit --at or the groups section",
             ));
         }
         true => Some(groups::all(&admin).await?),

@@ -70,7 +70,7 @@ fn place(text: &str, context: &Context) -> Result<OffsetSpec> {
                 Ok(OffsetSpec::Timestamp(moment))
             }
             None => Err(Failure::usage(format!(
-                "--at {text}: know earliest, latest, max-timestamp and @TIME"
+                "--at {text}: expected earliest, latest, max-timestamp or @TIME"
             ))),
         },
     }

@@ -27,7 +27,7 @@ pub(super) async fn topic(admin: &Admin, name: &str, at: TimestampMs) -> Result<
         TopicAt::Exactly { topic } => (topic, at),
         TopicAt::Earlier { topic, as_of } => {
             note(&format!(
-                "warning: the brokers have missed what was decided around that time; this is {name} at {}",
+                "warning: the brokers' history has a gap around that time; showing {name} as of {}",
                 when::display(as_of)
             ));
             (topic, as_of)
@@ -40,7 +40,7 @@ pub(super) async fn topic(admin: &Admin, name: &str, at: TimestampMs) -> Result<
         }
         TopicAt::Nothing { since: None } => {
             return Err(Failure::failed(
-                "no broker has a history of topics; their logs say why",
+                "no broker has a topic history; see the broker logs for the reason",
             ));
         }
     };

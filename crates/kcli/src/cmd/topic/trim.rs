@@ -46,7 +46,7 @@ pub(crate) async fn run(trim: Trim, context: &Context) -> Result {
         return items::finish(context, "PARTITION", &items);
     }
     if total > 0 {
-        let events = if total == 1 { "event" } else { "events" };
+        let records = if total == 1 { "record" } else { "records" };
         // As it was understood.
         let before = match trim.before.strip_prefix('@') {
             Some(time) => {
@@ -56,7 +56,7 @@ pub(crate) async fn run(trim: Trim, context: &Context) -> Result {
         };
         context
             .confirm(&format!(
-                "delete {total} {events} of topic {} (before {before})",
+                "delete {total} {records} of topic {} (before {before})",
                 trim.topic
             ))
             .await?;
@@ -100,8 +100,8 @@ fn uncertain(cut: &Cut, error: client::Error) -> Failure {
     let partition = &cut.partition;
     let failure = Failure {
         message: format!(
-            "{partition}: deleted on the leader, but not yet certain on all replicas \
-             (REQUEST_TIMED_OUT): the events may come back with another leader"
+            "{partition}: deleted on the leader, but not yet confirmed by all replicas \
+             (REQUEST_TIMED_OUT): the records may reappear after a leader change"
         ),
         hints: Vec::new(),
         ..Failure::from(error)
@@ -111,7 +111,7 @@ fn uncertain(cut: &Cut, error: client::Error) -> Failure {
             "run `kcli topic trim {} -p {} --before {}` until it succeeds",
             partition.topic, partition.partition, cut.before
         ))
-        .hint("a replica may hang: see `kcli broker list` and `kcli cluster health`")
+        .hint("a replica may be unresponsive: see `kcli broker list` and `kcli cluster health`")
 }
 
 impl Cut {
@@ -148,7 +148,9 @@ async fn plan(
     let fixed = match spec {
         Some(_) => None,
         None => Some(numbers::natural::<Offset>(before).ok_or_else(|| {
-            Failure::usage(format!("--before {before}: write an offset, @TIME or end"))
+            Failure::usage(format!(
+                "--before {before}: expected an offset, @TIME or end"
+            ))
         })?),
     };
     let starts = offsets(admin, partitions, OffsetSpec::Earliest).await?;
@@ -158,7 +160,7 @@ async fn plan(
     {
         return Err(
             Failure::failed(format!("--before {fixed}: the last offset is {last}"))
-                .hint("to delete all there is: --before end"),
+                .hint("to delete all records, use --before end"),
         );
     }
     let found = match spec {

@@ -56,7 +56,7 @@ pub(crate) struct Abort {
 pub(crate) async fn run(abort: Abort, context: &Context) -> Result {
     if abort.start_offset.is_some() && abort.partition.as_ref().is_some_and(Name::is_topic) {
         return Err(Failure::usage(
-            "--start-offset belongs to one partition: write -p TOPIC/N",
+            "--start-offset requires a single partition: specify -p TOPIC/N",
         ));
     }
     let admin = context.admin().await?;
@@ -93,15 +93,21 @@ fn check(found: Option<&PartitionProducer>, offset: Offset, is_forced: bool) -> 
         _ if is_forced => return Ok(()),
         (Fate::Hanging, _) => return Ok(()),
         (Fate::Coordinated, Some(id)) => Failure::failed(format!(
-            "the transaction at offset {offset} does not hang: the coordinator of {id} has it open"
+            "the transaction at offset {offset} is not hanging: it is still open at the \
+             coordinator of {id}"
         ))
-        .hint(format!("abort it in all its partitions: kcli txn abort {id}")),
+        .hint(format!(
+            "abort it in all its partitions: kcli txn abort {id}"
+        )),
         _ => Failure::failed(format!(
-            "the transaction at offset {offset} may not hang: a coordinator may have it, and not tell"
+            "the transaction at offset {offset} might not be hanging: not all coordinators \
+             reported all their transactions"
         ))
-        .hint("ask as a user who may describe all transactional ids, while all brokers are up"),
+        .hint("retry while all brokers are up, as a user who may describe all transactional ids"),
     };
-    Err(failure.hint("--force aborts it in this partition alone, whatever becomes of it in others"))
+    Err(failure.hint(
+        "--force aborts it in this partition only, regardless of its outcome in other partitions",
+    ))
 }
 
 async fn write_markers(
@@ -112,7 +118,7 @@ async fn write_markers(
     context: &Context,
 ) -> Result {
     if producers.is_empty() && items.is_empty() {
-        context.remark("no transaction hangs");
+        context.remark("no hanging transactions found");
     }
     if !producers.is_empty() && !context.is_dry_run {
         let places = producers.iter().map(|it| {
@@ -121,7 +127,7 @@ async fn write_markers(
         });
         let places = places.collect::<Vec<_>>().join(", ");
         context
-            .confirm(&format!("abort what is open in {places}"))
+            .confirm(&format!("abort the open transactions in {places}"))
             .await?;
         // The question may have stood for minutes, and a marker would abort the producer's next transaction.
         let now = search(admin, abort.partition.as_slice(), context)
@@ -134,7 +140,7 @@ async fn write_markers(
         for changed in producers.extract_if(.., |it| !is_same(it)) {
             let name = name(&changed.partition);
             let message =
-                format!("{name}: the transaction has changed meanwhile, and is left alone");
+                format!("{name}: the transaction changed in the meantime and was not aborted");
             items.push(Item::failed(name, Failure::failed(message)));
         }
     }

@@ -49,9 +49,9 @@ pub(crate) async fn run(producers: Producers, context: &Context) -> Result {
     found.all.retain(|it| !producers.hanging || it.is_hanging());
     if found.all.is_empty() && found.failed.is_empty() {
         context.remark(match (producers.open, producers.hanging) {
-            (_, true) => "no transaction hangs",
+            (_, true) => "no hanging transactions found",
             (true, _) => "no transaction is open",
-            _ => "no producer is remembered",
+            _ => "no active producers found",
         });
     }
     let rows = rows(context.now_ms());

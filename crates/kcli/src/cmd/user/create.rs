@@ -54,8 +54,8 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
     let exists = logins.contains(&create.mechanism);
     if exists && !create.replace {
         let name = mechanism::name(create.mechanism);
-        let message = format!("user {} exists, and logs in with {name}", create.user);
-        return Err(Failure::failed(message).hint("for a new password, add --replace"));
+        let message = format!("user {} already has credentials for {name}", create.user);
+        return Err(Failure::failed(message).hint("to set a new password, add --replace"));
     }
     let item = |result| {
         Item::done(create.user.as_str(), result)
@@ -125,7 +125,8 @@ impl Create {
         for other in logins.iter().filter(|hash| **hash != self.mechanism) {
             let (user, other) = (&self.user, mechanism::name(*other));
             context.remark(&format!(
-                "note: {user} also logs in with {other}, with the password from before; --replace would delete it"
+                "note: {user} can still authenticate with {other} and the previous password; \
+                 --replace would delete those credentials"
             ));
         }
     }
@@ -141,17 +142,19 @@ impl Create {
             let password = line.trim_end_matches(['\r', '\n']);
             return match password.is_empty() {
                 true => Err(Failure::usage(
-                    "standard input has no password in its first line",
+                    "the first line of standard input contains no password",
                 )),
                 false => Ok(password.to_owned()),
             };
         }
-        let what = format!("new password of {}", self.user);
+        let what = format!("new password for {}", self.user);
         let Some(password) = context.ask_password(&what).await? else {
-            return Err(Failure::usage("there is no password")
-                .hint("add --generate to have one made, or --password-stdin to read it"));
+            return Err(Failure::usage("no password specified").hint(
+                "add --generate to generate one, or --password-stdin to read it from standard \
+                 input",
+            ));
         };
-        match context.ask_password("once more").await? {
+        match context.ask_password("repeat the password").await? {
             Some(again) if again == password => Ok(password),
             _ => Err(Failure::usage("the two passwords differ, nothing was done")),
         }

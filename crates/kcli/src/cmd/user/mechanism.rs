@@ -11,13 +11,17 @@ pub(crate) fn name(hash: Hash) -> &'static str {
 pub(crate) fn parse(text: &str) -> Result<Hash, String> {
     match Mechanism::named(&text.to_ascii_uppercase()) {
         Some(Mechanism::Scram(hash)) => Ok(hash),
-        Some(Mechanism::Plain) => {
-            Err("users of PLAIN stand in the files of the brokers, not in the cluster".to_owned())
-        }
+        Some(Mechanism::Plain) => Err(
+            "SASL/PLAIN users are defined in the brokers' configuration files, and kcli cannot \
+             manage them"
+                .to_owned(),
+        ),
         Some(Mechanism::OAuthBearer) => {
-            Err("users of OAUTHBEARER are those of the identity provider".to_owned())
+            Err("SASL/OAUTHBEARER users are managed by the identity provider".to_owned())
         }
-        Some(Mechanism::External) | None => Err("know SCRAM-SHA-512 and SCRAM-SHA-256".to_owned()),
+        Some(Mechanism::External) | None => {
+            Err("expected SCRAM-SHA-512 or SCRAM-SHA-256".to_owned())
+        }
     }
 }
 
@@ -28,7 +32,7 @@ mod tests {
     #[test]
     fn only_scram_has_users_in_the_cluster() {
         assert_eq!(parse("scram-sha-256"), Ok(Hash::Sha256));
-        assert!(parse("PLAIN").is_err_and(|text| text.contains("files of the brokers")));
+        assert!(parse("PLAIN").is_err_and(|text| text.contains("configuration files")));
         assert!(parse("GSSAPI").is_err_and(|text| text.contains(name(Hash::Sha512))));
     }
 }

@@ -41,8 +41,8 @@ pub(super) async fn run(entities: &Entities, changes: &[Change], admin: &Admin) 
 }
 
 fn nameless() -> Failure {
-    Failure::usage("an entity name must be specified with --alter of what is changed")
-        .hint("write --entity-name NAME, or --entity-default")
+    Failure::usage("an entity name must be specified with --alter")
+        .hint("specify --entity-name NAME or --entity-default")
 }
 
 /// Changes limits and passwords. Returns whom it was about.
@@ -59,7 +59,7 @@ async fn quotas<'a>(
             (_, Some(kind)) => limits.push((kind, limit(key, change)?)),
             _ => {
                 return Err(Failure::usage(format!(
-                    "{key}: no quota and no mechanism of SCRAM"
+                    "{key}: neither a quota nor a SCRAM mechanism"
                 )));
             }
         }
@@ -74,7 +74,7 @@ async fn quotas<'a>(
     for (hash, change) in passwords {
         let user = user.filter(|_| quoted.len() == 1);
         let user = user.ok_or_else(|| {
-            Failure::usage("only a user has a password: write --entity-type users")
+            Failure::usage("SCRAM credentials apply only to users: specify --entity-type users")
         })?;
         password(user, hash, change, admin).await?;
     }
@@ -94,7 +94,7 @@ fn limit(key: &str, change: &AlterOp) -> Result<Option<Limit>> {
     let limit = value.parse().ok().and_then(Limit::new);
     limit
         .map(Some)
-        .ok_or_else(|| Failure::usage(format!("{key}={value}: no number")))
+        .ok_or_else(|| Failure::usage(format!("{key}={value}: not a number")))
 }
 
 async fn password(user: &str, hash: Hash, change: &AlterOp, admin: &Admin) -> Result {
@@ -118,10 +118,10 @@ async fn password(user: &str, hash: Hash, change: &AlterOp, admin: &Admin) -> Re
     let iterations = field("iterations").map_or(Ok(ITERATIONS), |text| {
         text.trim()
             .parse()
-            .map_err(|_e| Failure::usage(format!("iterations={text}: no number")))
+            .map_err(|_e| Failure::usage(format!("iterations={text}: not a number")))
     })?;
     let missing =
-        || Failure::usage("the password is missing: write SCRAM-SHA-512=[password=SECRET]");
+        || Failure::usage("the password is missing: specify SCRAM-SHA-512=[password=SECRET]");
     let login = ScramLogin { hash, iterations };
     admin
         .set_password(user, login, field("password").ok_or_else(missing)?)

@@ -15,10 +15,10 @@ pub(super) type Change = (String, AlterOp);
 /// The options that say what is changed.
 #[derive(Debug, Args)]
 pub(super) struct Changes {
-    /// New values: `key=value,other=[a,b]`
+    /// The configs to set: `key=value,other=[a,b]`
     #[arg(long, value_name = "CONFIGS", requires = "alter")]
     add_config: Option<String>,
-    /// A properties file with new values
+    /// A properties file with the configs to set
     #[arg(
         long,
         value_name = "FILE",
@@ -26,7 +26,7 @@ pub(super) struct Changes {
         conflicts_with = "add_config"
     )]
     add_config_file: Option<PathBuf>,
-    /// Keys whose values are taken away, with commas between
+    /// The configs to delete, separated by commas
     #[arg(long, value_name = "KEYS", requires = "alter", value_delimiter = ',')]
     delete_config: Vec<String>,
 }

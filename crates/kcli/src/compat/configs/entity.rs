@@ -34,7 +34,7 @@ impl Entities {
     pub(super) fn new(types: &[String], names: &[String], short: &Short) -> Result<Self> {
         if names.len() > types.len() {
             return Err(Failure::usage(
-                "more names than types: write --entity-type before each --entity-name",
+                "more entity names than types: specify --entity-type before each --entity-name",
             ));
         }
         let names = names.iter().map(Some).chain(std::iter::repeat(None));
@@ -60,47 +60,50 @@ impl Entities {
         match all.as_slice() {
             [] => Err(Failure::usage("At least one entity type must be specified").hint(KNOWN)),
             [(of, name)] => Ok(Self::Configs(resource_kind(of)?, name.clone())),
-            _ => Err(Failure::usage("only users and clients go together").hint(KNOWN)),
+            _ => Err(
+                Failure::usage("only the entity types users and clients can be combined")
+                    .hint(KNOWN),
+            ),
         }
     }
 }
 
-/// A type with a name, in one word.
+/// Shorthand options that give an entity type and a name at once.
 #[derive(Debug, Args)]
 pub(super) struct Short {
-    /// A topic
+    /// The topic name
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
-    /// A broker
+    /// The broker ID
     #[arg(long, value_name = "ID")]
     broker: Option<String>,
-    /// All brokers
+    /// The cluster-wide defaults of all brokers
     #[arg(long)]
     broker_defaults: bool,
-    /// A group
+    /// The group ID
     #[arg(long, value_name = "NAME")]
     group: Option<String>,
-    /// A user
+    /// The user name
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
-    /// Users without a quota of their own
+    /// The defaults of all users
     #[arg(long)]
     user_defaults: bool,
-    /// A client by its id
+    /// The client ID
     #[arg(long, value_name = "ID")]
     client: Option<String>,
-    /// Clients without a quota of their own
+    /// The defaults of all clients
     #[arg(long)]
     client_defaults: bool,
-    /// An address
+    /// The IP address
     #[arg(long, value_name = "ADDRESS")]
     ip: Option<String>,
-    /// Addresses without a quota of their own
+    /// The defaults of all IP addresses
     #[arg(long)]
     ip_defaults: bool,
 }
 
-const KNOWN: &str = "know --entity-type topics, brokers, groups, users, clients and ips";
+const KNOWN: &str = "available entity types: topics, brokers, groups, users, clients, ips";
 
 fn resource_kind(of: &str) -> Result<ResourceKind> {
     match of {

@@ -15,7 +15,7 @@ use crate::failure::Result;
 use change::Changes;
 use entity::{Entities, Short};
 
-/// Show and change configs, quotas and users.
+/// Describe and alter configs, client quotas and SCRAM credentials.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-configs")]
 struct Options {
@@ -23,15 +23,15 @@ struct Options {
     cluster: Cluster,
     #[command(flatten)]
     action: Action,
-    /// What it is about: topics, brokers, groups, users, clients or ips
+    /// The entity type: topics, brokers, groups, users, clients or ips
     #[arg(long, value_name = "TYPE")]
     entity_type: Vec<String>,
-    /// The name of a topic, broker, group, user, client or address; --entity-default is the default of all
+    /// The entity name; use --entity-default for the defaults of the entity type
     #[arg(long, value_name = "NAME")]
     entity_name: Vec<String>,
     #[command(flatten)]
     short: Short,
-    /// With --describe, the defaults, too
+    /// With --describe, include configs that have their default value
     #[arg(long, requires = "describe")]
     all: bool,
     #[command(flatten)]
@@ -41,10 +41,10 @@ struct Options {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct Action {
-    /// Show what is set
+    /// Show the configs of entities
     #[arg(long)]
     describe: bool,
-    /// Change it
+    /// Change the configs of an entity
     #[arg(long)]
     alter: bool,
 }

@@ -39,11 +39,11 @@ pub(super) async fn groups(groups: &[String], admin: &Admin) -> Result {
 pub(super) async fn offsets(groups: &[String], topics: &[String], admin: &Admin) -> Result {
     let [group] = groups else {
         return Err(Failure::usage(
-            "--delete-offsets is about one group: write --group NAME once",
+            "--delete-offsets takes a single group: specify --group NAME once",
         ));
     };
     if topics.is_empty() {
-        return Err(Failure::usage("of which topics? Write --topic NAME"));
+        return Err(Failure::usage("no topic specified: add --topic NAME"));
     }
     let (mut meant, mut rows) = (Vec::new(), Vec::new());
     for part in topics {

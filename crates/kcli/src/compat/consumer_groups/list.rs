@@ -24,19 +24,19 @@ const MARGIN: usize = 10;
 /// What `--list` and `--describe` show.
 #[derive(Debug, Args)]
 pub(super) struct Shown {
-    /// States; with --list perhaps only some, with commas between
+    /// Show the group state; with --list, optionally filter by states, separated by commas
     #[arg(long, value_name = "STATES", num_args = 0..=1, default_missing_value = "")]
     pub(super) state: Option<String>,
-    /// With --list, types, perhaps only some: classic,consumer
+    /// With --list, show the group type and optionally filter by it: classic,consumer
     #[arg(long = "type", value_name = "TYPES", num_args = 0..=1, default_missing_value = "", requires = "list")]
     kind: Option<String>,
-    /// With --describe, who is in the group
+    /// With --describe, show the members of the group
     #[arg(long, requires = "describe")]
     pub(super) members: bool,
-    /// With --describe, how far it has read (this is the default)
+    /// With --describe, show the committed offsets and the lag (the default)
     #[arg(long, requires = "describe")]
     pub(super) offsets: bool,
-    /// With --describe, more columns
+    /// With --describe, show more columns
     #[arg(long, requires = "describe")]
     pub(super) verbose: bool,
 }

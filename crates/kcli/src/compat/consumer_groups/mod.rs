@@ -23,29 +23,29 @@ use crate::failure::{Failure, Result};
 use crate::output::print_text;
 use list::Shown;
 
-/// List, describe and delete consumer groups, and set where they go on.
+/// List, describe and delete consumer groups, and reset their offsets.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-consumer-groups")]
 struct Options {
-    /// Where to find the cluster, several with commas
+    /// The bootstrap servers, separated by commas
     #[arg(
         long,
         value_name = "HOST:PORT",
         required_unless_present = "validate_regex"
     )]
     bootstrap_server: Option<String>,
-    /// A properties file for the client
+    /// A properties file with client configs
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// How long to wait for answers
+    /// How long to wait for responses, in milliseconds
     #[arg(long, value_name = "MS")]
     timeout: Option<u64>,
     #[command(flatten)]
     action: Action,
-    /// A group, as often as needed
+    /// A consumer group; may be repeated
     #[arg(long, conflicts_with = "list")]
     group: Vec<String>,
-    /// All groups
+    /// Apply to all consumer groups
     #[arg(long, conflicts_with_all = ["list", "group"])]
     all_groups: bool,
     /// A topic, or some of its partitions: cities:0,1
@@ -60,22 +60,22 @@ struct Options {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct Action {
-    /// List groups
+    /// List consumer groups
     #[arg(long)]
     list: bool,
-    /// Show how far groups have read, or who is in them
+    /// Show the offsets, lag or members of consumer groups
     #[arg(long)]
     describe: bool,
-    /// Delete groups with all their offsets
+    /// Delete consumer groups and all their committed offsets
     #[arg(long)]
     delete: bool,
-    /// Set where groups go on
+    /// Reset the committed offsets of consumer groups
     #[arg(long)]
     reset_offsets: bool,
-    /// Delete what a group has committed for topics
+    /// Delete a group's committed offsets for topics
     #[arg(long)]
     delete_offsets: bool,
-    /// Say whether a regular expression is one
+    /// Check whether a regular expression is valid
     #[arg(long, value_name = "RE")]
     validate_regex: Option<String>,
 }
@@ -93,7 +93,7 @@ pub(in crate::compat) fn run(words: &[OsString]) -> Result {
     let needs_group = !options.action.list && !options.all_groups;
     if needs_group && options.group.is_empty() {
         return Err(Failure::usage(
-            "which group? Write --group NAME or --all-groups",
+            "no group specified: add --group NAME or --all-groups",
         ));
     }
     let cluster = Cluster {

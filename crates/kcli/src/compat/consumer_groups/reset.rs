@@ -14,19 +14,19 @@ use crate::compat::message::{self, refused_with_class as refused};
 use crate::failure::{Failure, Result};
 use crate::output::{note, print_text};
 
-/// Where to, and whether to do it.
+/// The options of `--reset-offsets`.
 #[derive(Debug, Args)]
 pub(super) struct Reset {
-    /// Do it
+    /// Apply the reset
     #[arg(long, requires = "reset_offsets")]
     execute: bool,
-    /// Only show what would be done (this is the default)
+    /// Show the new offsets without applying them (the default)
     #[arg(long, requires = "reset_offsets", conflicts_with = "execute")]
     dry_run: bool,
-    /// Print topic,partition,offset, which --from-file takes
+    /// Print the new offsets as CSV (topic,partition,offset) for --from-file
     #[arg(long, requires = "reset_offsets")]
     export: bool,
-    /// All topics that the group has read
+    /// All topics for which the group has committed offsets
     #[arg(long, conflicts_with = "topic", requires = "reset_offsets")]
     all_topics: bool,
     #[command(flatten)]
@@ -36,28 +36,28 @@ pub(super) struct Reset {
 #[derive(Debug, Args)]
 #[group(multiple = false, requires = "reset_offsets")]
 struct Place {
-    /// To the oldest event that is kept
+    /// Reset to the earliest offset
     #[arg(long)]
     to_earliest: bool,
-    /// To the end
+    /// Reset to the latest offset
     #[arg(long)]
     to_latest: bool,
-    /// To where the group is now
+    /// Reset to the current offset
     #[arg(long)]
     to_current: bool,
-    /// To a time: 2026-01-31T12:00:00.000
+    /// Reset to the offset at a time: 2026-01-31T12:00:00.000
     #[arg(long, value_name = "DATETIME")]
     to_datetime: Option<String>,
-    /// Back by a time: PT1H30M
+    /// Reset to the offset at this duration before now: PT1H30M
     #[arg(long, value_name = "DURATION")]
     by_duration: Option<String>,
-    /// On by so many events, or back by -N
+    /// Shift the current offset by N, which may be negative
     #[arg(long, value_name = "N")]
     shift_by: Option<i64>,
-    /// To this offset
+    /// Reset to this offset
     #[arg(long, value_name = "OFFSET")]
     to_offset: Option<i64>,
-    /// To the offsets in a file
+    /// Reset to the offsets in a CSV file
     #[arg(long, value_name = "FILE")]
     from_file: Option<String>,
 }
@@ -74,7 +74,7 @@ impl Reset {
         let place = self.place.word()?;
         if topics.is_empty() && !self.all_topics && self.place.from_file.is_none() {
             return Err(Failure::usage(
-                "of which topics? Write --topic NAME or --all-topics",
+                "no topic specified: add --topic NAME or --all-topics",
             ));
         }
         let mut plans = Vec::new();
@@ -198,9 +198,9 @@ impl Place {
             .into_iter()
             .find_map(|(name, value)| Some(format!("--{name}={}", value?)));
         flag.or(option).ok_or_else(|| {
-            Failure::usage("where to?").hint(
-                "write one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, --by-duration, \
-                 --shift-by and --from-file",
+            Failure::usage("no target offset specified").hint(
+                "add one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, \
+                 --by-duration, --shift-by or --from-file",
             )
         })
     }

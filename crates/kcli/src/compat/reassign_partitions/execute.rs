@@ -177,7 +177,7 @@ async fn check_log_dirs(admin: &Admin, plan: &ReassignmentPlan) -> Result {
             return Err(Failure::failed(format!(
                 "log_dirs: moving {partition} to {wanted} on broker {id} is not supported"
             ))
-            .hint(r#"write "any" for this replica, or remove log_dirs from the file"#));
+            .hint(r#"specify "any" for this replica, or remove log_dirs from the file"#));
         }
     }
     Ok(())

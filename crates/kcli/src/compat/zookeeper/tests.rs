@@ -64,7 +64,11 @@ fn a_file_whose_meaning_would_change_is_refused_by_key() {
     for (more, key, remedy) in [
         ("zookeeper.connect=a:2181,b:2181", CONNECT, lines),
         ("zookeeper.connect=a:2181/kafka", CONNECT, lines),
-        ("zookeeper.connect=<VM1>:2181", CONNECT, "not host:port"),
+        (
+            "zookeeper.connect=<VM1>:2181",
+            CONNECT,
+            "expected host:port",
+        ),
         (
             "zookeeper.connect=a:2181 # VM1",
             CONNECT,
@@ -87,9 +91,9 @@ fn a_file_whose_meaning_would_change_is_refused_by_key() {
             "zookeeper.connect and process.roles",
             "remove",
         ),
-        ("broker.id=", "broker.id", "an id of its own"),
-        ("broker.id=-1", "broker.id", "an id of its own"),
-        ("broker.id=2181", "broker.id", "an id of its own"),
+        ("broker.id=", "broker.id", "a unique id"),
+        ("broker.id=-1", "broker.id", "a unique id"),
+        ("broker.id=2181", "broker.id", "a unique id"),
         (
             "min.insync.replicas=2",
             "min.insync.replicas",
@@ -136,7 +140,7 @@ fn another_server_and_a_closed_port_are_refused_with_the_lines_to_write() {
         text
     };
     let closed = lab::ports::Port::reserve();
-    assert!(refusal(closed.number()).contains("no controller answered"));
+    assert!(refusal(closed.number()).contains("no controller responded"));
 
     // Like ZooKeeper, this server closes a connection that begins with the HTTP/2 preface.
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");

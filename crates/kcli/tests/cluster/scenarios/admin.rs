@@ -170,7 +170,7 @@ pub(crate) fn trimming_counts_what_is_there(cluster: &Cluster) {
     produce(cluster, "trim-some -p 0", "a\nb\nc\n");
     // Partition 1 is empty: it neither counts nor fails.
     let refused = run(cluster, "topic trim trim-some --before 3").fails(5);
-    assert!(refused.contains("delete 3 events"), "{refused}");
+    assert!(refused.contains("delete 3 records"), "{refused}");
     let items = run(
         cluster,
         "topic trim trim-some --before @2099-01-01 -y -o json",

@@ -143,7 +143,7 @@ pub(crate) fn an_event_too_large_is_named_by_its_line(cluster: &Cluster) {
     assert!(stderr.contains("MESSAGE_TOO_LARGE (10)"), "{stderr}");
     assert!(stderr.contains("max.message.bytes"), "{stderr}");
     assert!(
-        stderr.contains("2 events written to error-large, 1 failed"),
+        stderr.contains("2 records written to error-large, 1 failed"),
         "{stderr}"
     );
     assert_eq!(consume(cluster, "error-large"), "small\nsmall too\n");

@@ -13,7 +13,7 @@ pub(crate) fn a_line_is_an_event(cluster: &Cluster) {
         .run();
     assert_eq!(outcome.stdout, "", "standard output is for data");
     assert!(
-        outcome.stderr.contains("4 events written to event-line"),
+        outcome.stderr.contains("4 records written to event-line"),
         "{}",
         outcome.stderr
     );

@@ -75,7 +75,7 @@ pub(crate) fn writing_and_reading_go_on_through_a_killed_leader(cluster: &mut Cl
         (finish(writer), lines)
     });
     assert!(
-        writer.contains(&format!("{EVENTS} events written")),
+        writer.contains(&format!("{EVENTS} records written")),
         "{writer}"
     );
     // What it takes to write them all, and what it takes until the broker is missed.
@@ -108,7 +108,10 @@ pub(crate) fn a_stopped_leader_is_left_for_the_next_one(cluster: &mut Cluster) {
     let told = finish(writer);
     let output = reader.wait_with_output().expect("the reader ends");
     cluster.resume(3);
-    assert!(told.contains(&format!("{EVENTS} events written")), "{told}");
+    assert!(
+        told.contains(&format!("{EVENTS} records written")),
+        "{told}"
+    );
     assert_eq!(
         String::from_utf8_lossy(&output.stdout),
         lines,

@@ -147,7 +147,7 @@ pub(crate) fn groups_and_offsets_are_deleted(cluster: &Cluster) {
     assert_eq!(lag[0]["partitions"].as_array().map(Vec::len), Some(1));
     let none = run(cluster, "group delete-offsets gone --topic other --yes").fails(1);
     assert!(
-        none.contains("has committed nothing of topic other"),
+        none.contains("has no committed offsets for topic other"),
         "{none}"
     );
 
@@ -223,7 +223,7 @@ pub(crate) fn a_group_with_members_is_left_alone(cluster: &Cluster) {
 
     let refused = run(cluster, "group reset live --to start --yes").fails(1);
     assert!(
-        refused.contains("has a member that reads (state Stable)"),
+        refused.contains("has an active member (state Stable)"),
         "{refused}"
     );
     let refused = run(cluster, "group delete live --yes").fails(1);

@@ -44,7 +44,7 @@ pub(crate) fn a_file_with_a_mistake_is_refused_before_anything_is_written(cluste
         (
             "input-whole --json-lines",
             "{\"value\":1}\n{\"id\":1,\"nombre\":\"Ana\"}\n",
-            "leave --json-lines out",
+            "omit --json-lines",
         ),
         (
             "input-whole --json-lines",
@@ -123,7 +123,7 @@ pub(crate) fn a_pipe_that_breaks_off_says_where_to_go_on(cluster: &Cluster) {
     create(cluster, "input-pipe", 1);
     let call = Kcli::new(cluster).args(["produce", "input-pipe", "-K:"]);
     let stderr = call.input("a:1\nb:2\nc\nd:4\n").run().fails(1);
-    let told = "2 events are written, all before standard input, line 3: go on there";
+    let told = "2 records are written, all before standard input, line 3: resume there";
     assert!(stderr.contains(told), "{stderr}");
     assert_eq!(consume(cluster, "input-pipe"), "1\n2\n");
 }
@@ -135,17 +135,17 @@ pub(crate) fn an_event_that_a_broker_refuses_is_surely_not_written(cluster: &Clu
     let stderr = produce_file(cluster, "input-refused", lines).fails(1);
     assert!(stderr.contains("MESSAGE_TOO_LARGE"), "{stderr}");
     assert!(
-        stderr.contains("1 event is written, all except "),
+        stderr.contains("1 record is written, all except "),
         "{stderr}"
     );
-    assert!(stderr.contains("write only those again"), "{stderr}");
+    assert!(stderr.contains("produce only those again"), "{stderr}");
     assert_eq!(consume(cluster, "input-refused"), "small\n");
 }
 
 pub(crate) fn a_dry_run_of_produce_writes_nothing(cluster: &Cluster) {
     create(cluster, "input-dry", 1);
     let outcome = produce_file(cluster, "input-dry --dry-run", "a\nb\n");
-    let told = "2 events would be written to input-dry";
+    let told = "2 records would be written to input-dry";
     assert!(outcome.stderr.contains(told), "{}", outcome.stderr);
     outcome.ok();
     assert_eq!(consume(cluster, "input-dry"), "");

@@ -153,7 +153,7 @@ pub(crate) fn without_a_commit_a_group_begins_again(cluster: &Cluster) {
     let none = "consume member-commits-not -g none --timeout 1s -X auto.offset.reset=none";
     let refused = run(cluster, none).fails(1);
     assert!(
-        refused.contains("group none has committed nothing for member-commits-not-0"),
+        refused.contains("group none has no committed offset for member-commits-not-0"),
         "{refused}"
     );
 }

@@ -118,7 +118,7 @@ pub(crate) fn leadership_is_handed_over_and_given_back(cluster: &mut Cluster) {
     run(cluster, "topic create pair --replica-assignment 1:2").ok();
     let refused = run(cluster, "partition transfer pair/0 --to 3").fails(1);
     assert!(
-        refused.contains("broker 3 has no replica of it (they are on 1,2)"),
+        refused.contains("broker 3 has no replica of the partition (replicas: 1,2)"),
         "{refused}"
     );
     // A new order of replicas does not change the leader; elect-preferred does.
@@ -169,10 +169,7 @@ pub(crate) fn a_drained_broker_leads_nothing(cluster: &mut Cluster) {
     let drain = run(cluster, "broker drain 2 -o json");
     if cluster.kind == Kind::ApacheKafka {
         let refused = drain.fails(1);
-        assert!(
-            refused.contains("this cluster cannot drain broker 2"),
-            "{refused}"
-        );
+        assert!(refused.contains("cannot drain broker 2"), "{refused}");
         return;
     }
     assert_eq!(drain.json()[0]["result"], "drained");
@@ -217,18 +214,18 @@ pub(crate) fn any_broker_describes_the_quorum(cluster: &mut Cluster) {
         .ok();
     }
     let refused = run(cluster, "quorum remove-voter 9 -y").fails(1);
-    assert!(refused.contains("node 9 is no voter"), "{refused}");
+    assert!(refused.contains("node 9 is not a voter"), "{refused}");
 }
 
 pub(crate) fn a_voter_leaves_and_returns(cluster: &mut Cluster) {
     if cluster.kind == Kind::ApacheKafka {
         let refused = run(cluster, "quorum remove-voter 3 -y").fails(1);
-        assert!(refused.contains("fixed in its configuration"), "{refused}");
+        assert!(refused.contains("this quorum is static"), "{refused}");
         return;
     }
     let refused = run(cluster, "quorum remove-voter 3").fails(5);
     assert!(
-        refused.contains("2 voters are left and 0 may fail"),
+        refused.contains("leaving 2 voters of which 0 may fail"),
         "{refused}"
     );
     run(cluster, "quorum remove-voter 3 -y").ok();

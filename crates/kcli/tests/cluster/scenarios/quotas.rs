@@ -79,7 +79,7 @@ pub(crate) fn the_quota_that_holds_is_named(cluster: &Cluster) {
 pub(crate) fn a_limit_that_would_have_no_effect_is_refused(cluster: &Cluster) {
     for (line, part) in [
         ("ip 10.9.8.7 produce=1MB/s", "connections=10/s"),
-        ("ip 10.0.0.0/8 connections=1", "no address"),
+        ("ip 10.0.0.0/8 connections=1", "not an IP address"),
         ("user rita connections=1", "ip ADDRESS"),
         ("client a --client b produce=1", "user NAME --client b"),
         ("user rita produce", "produce=VALUE"),

@@ -43,7 +43,7 @@ pub(crate) fn written_events_survive_a_killed_broker_once_and_in_order(mut clust
     let output = child.wait_with_output().expect("ends");
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{stderr}");
-    assert!(stderr.contains("6000 events written"), "{stderr}");
+    assert!(stderr.contains("6000 records written"), "{stderr}");
     assert_eq!(consume(&cluster, "survive"), lines);
 }
 

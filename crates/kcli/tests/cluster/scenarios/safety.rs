@@ -39,7 +39,7 @@ pub(crate) fn a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten(
     let mut command = start(cluster, "broker decommission 3 -y --timeout 60s");
     let mut told = BufReader::new(command.stderr.take().expect("piped"));
     let mut line = String::new();
-    while !line.contains("holds nothing any more") {
+    while !line.contains("has no replicas left") {
         line.clear();
         let length = told.read_line(&mut line).expect("text");
         assert!(length > 0, "it ended before broker 3 was empty");
@@ -55,7 +55,7 @@ pub(crate) fn a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten(
     let status = command.wait().expect("ends").code();
     assert_eq!(status, Some(1), "{rest}");
     assert!(
-        rest.contains("late/0 came to broker 3 meanwhile: it was NOT unregistered"),
+        rest.contains("late/0 came to broker 3 in the meantime, so it was NOT unregistered"),
         "{rest}"
     );
     cluster.restart(3);
@@ -83,12 +83,12 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
     assert!(has_begun, "it moves");
     // Another order of its replicas would make the old and the new ones stay.
     let refused = run(cluster, "partition transfer stays/0 --to 2").fails(1);
-    assert!(refused.contains("on its way to 1,3"), "{refused}");
+    assert!(refused.contains("being reassigned to 1,3"), "{refused}");
     run(cluster, "partition cancel stays/0").ok();
     let (status, told) = end(command);
     assert_eq!(status, Some(1), "{told}");
     assert!(
-        told.contains("stays/0 is on 1,2, not on 1,3: its move was cancelled"),
+        told.contains("stays/0 is on 1,2, not on 1,3: its reassignment was cancelled"),
         "{told}"
     );
     assert_eq!(

@@ -21,7 +21,7 @@ pub(crate) fn a_token_is_made_renewed_and_ended(mut cluster: Cluster) {
         run(&cluster, &format!("token {line} {}", user(who, port)))
     };
     let refused = run(&cluster, "token create").fails(4);
-    assert!(refused.contains("logged in"), "{refused}");
+    assert!(refused.contains("has authenticated"), "{refused}");
     call("alice", "create --dry-run").ok();
     let refused = call("alice", "create --owner bob").fails(4);
     assert!(refused.contains("create-tokens"), "{refused}");

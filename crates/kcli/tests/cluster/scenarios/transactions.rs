@@ -81,7 +81,7 @@ pub(crate) fn a_transaction_shows_all_its_events_or_none(cluster: &Cluster) {
     assert!(
         aborted
             .stderr
-            .contains("1 event written to txn-all and aborted"),
+            .contains("1 record written to txn-all and aborted"),
         "{aborted:?}"
     );
     let said = write(cluster, "txn-all --transaction -K:", "k:d\nno key\n").fails(1);
@@ -125,7 +125,7 @@ pub(crate) fn a_long_input_is_committed_in_parts(cluster: &Cluster) {
     let input = "k:1\nk:2\nk:3\nk:4\nk:5\nno key\n";
     let said = write(cluster, "txn-parts -K: --commit-every 2", input).fails(1);
     assert!(
-        said.contains("4 events committed, all before standard input, line 5"),
+        said.contains("4 records committed, all before standard input, line 5"),
         "{said}"
     );
     assert_eq!(committed(cluster, "txn-parts"), "1\n2\n3\n4\n");

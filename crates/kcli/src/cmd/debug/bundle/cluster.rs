@@ -49,7 +49,7 @@ pub(super) async fn ask(context: &Context) -> Result<Vec<Item>> {
         Err(failure) => return Ok(vec![Item::new("cluster", Err(failure.message))]),
     };
     let program = std::env::current_exe()
-        .map_err(|error| Failure::failed(format!("kcli does not find itself: {error}")))?;
+        .map_err(|error| Failure::failed(format!("cannot locate the kcli executable: {error}")))?;
     let ask = |name: String, words: String| {
         let (program, mut arguments) = (program.clone(), context.connection_arguments.clone());
         arguments.extend(["-o", "json", "--timeout", "10s", "--quiet"].map(OsString::from));

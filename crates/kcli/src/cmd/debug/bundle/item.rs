@@ -58,8 +58,7 @@ pub(super) async fn tool(
         child.wait().await
     };
     let ended = timeout(patience, reading).await;
-    let status =
-        ended.map_err(|_elapsed| format!("{name} has not answered within {patience:?}"))?;
+    let status = ended.map_err(|_elapsed| format!("{name} did not respond within {patience:?}"))?;
     let status = status.map_err(|error| format!("{name}: {error}"))?;
     let text = String::from_utf8_lossy(&bytes).into_owned();
     // `cluster health` ends with 10 if something is wrong, and has said what.

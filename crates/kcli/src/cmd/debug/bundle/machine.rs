@@ -213,7 +213,9 @@ async fn journal() -> Item {
     let output = tool("journalctl".as_ref(), arguments, JOURNAL_PATIENCE).await;
     let text = output.and_then(|text| match text.is_empty() {
         true => Err(
-            "the journal of raudal is empty, or not for this user; run kcli with sudo".to_owned(),
+            "the systemd journal of raudal is empty or not readable by this user; run kcli with \
+             sudo"
+                .to_owned(),
         ),
         false => Ok(secrets::hide(&text)),
     });

@@ -50,9 +50,9 @@ pub(crate) async fn run(bundle: &Bundle, context: &Context) -> Result {
         format!("kcli {}\n", env!("CARGO_PKG_VERSION")),
     )];
     items.extend(machine::own_settings(context.command_config.as_deref()));
-    context.remark("asking the cluster …");
+    context.remark("collecting cluster information …");
     items.extend(cluster::ask(context).await?);
-    context.remark("looking at this machine …");
+    context.remark("collecting information about this machine …");
     items.extend(machine::facts().await);
     items.extend(machine::servers(&bundle.config).await);
     items.push(Item::text("missing.txt", missing(&items)));
@@ -63,7 +63,8 @@ pub(crate) async fn run(bundle: &Bundle, context: &Context) -> Result {
     })?;
     context.output.print(&report(&items))?;
     context.remark(&format!(
-        "{}: read it before you send it; names of topics, groups and hosts are in it, records and passwords are not",
+        "{}: review it before you share it; it contains the names of topics, groups and hosts, \
+         but no records or passwords",
         path.display()
     ));
     Ok(())

@@ -119,7 +119,7 @@ pub(super) fn toml(text: &str) -> String {
             )
         }
         // The error quotes the line.
-        Err(_error) => "# not shown, because it is no valid TOML\n".to_owned(),
+        Err(_error) => "# not shown, because it is not valid TOML\n".to_owned(),
     }
 }
 

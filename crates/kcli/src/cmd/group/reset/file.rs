@@ -59,10 +59,12 @@ fn refused(row: &Row, offset: &str) -> String {
     let is_rounded = offset.contains(['e', 'E']) && offset.parse::<f64>().is_ok();
     match is_rounded {
         true => format!(
-            "line {number}: {offset} is an offset that a spreadsheet has rounded: it must have all digits"
+            "line {number}: the offset {offset} was rounded by a spreadsheet; it must have all \
+             its digits"
         ),
         false => format!(
-            "line {number}: {shown:?}: write topic,partition,offset or group,topic,partition,offset"
+            "line {number}: {shown:?}: expected topic,partition,offset or \
+             group,topic,partition,offset"
         ),
     }
 }
@@ -118,7 +120,7 @@ impl Columns {
                 count: usize::MAX,
             }),
             _ => Err(format!(
-                "line {line}: none of these columns is called offset: {}",
+                "line {line}: no column is named offset; found: {}",
                 header.fields.join(",")
             )),
         }
@@ -175,7 +177,7 @@ mod tests {
             assert_eq!(parse(text, "g"), Ok(expected()), "{text}");
         }
         let refused = parse("topic,partition,lag\nt,0,5", "g").expect_err("no offset");
-        assert!(refused.contains("called offset"), "{refused}");
+        assert!(refused.contains("named offset"), "{refused}");
     }
 
     #[test]

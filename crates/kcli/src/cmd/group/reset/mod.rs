@@ -158,15 +158,17 @@ async fn is_there_without_members(admin: &Admin, group: &str, may_be_new: bool) 
 fn active(group: &GroupDescription) -> Failure {
     let (name, state) = (&group.group_id, &group.state);
     let members = match group.members.len() {
-        1 => "a member that reads".to_owned(),
-        n => format!("{n} members that read"),
+        1 => "an active member".to_owned(),
+        n => format!("{n} active members"),
     };
     Failure::failed(format!(
         "group {name} has {members} (state {state}): nothing was changed"
     ))
-    .hint("a running consumer would commit over it: stop all of them first")
+    .hint(
+        "a running consumer would overwrite the new offsets: stop all consumers of the group first",
+    )
     .hint(format!(
-        "who they are: kcli group describe {name} --section members"
+        "to list them: kcli group describe {name} --section members"
     ))
 }
 
@@ -267,7 +269,7 @@ fn nothing_to_go_from(group: &str, target: &Target) -> Failure {
             Failure::failed(format!("{}: no offsets of group {group}", path.display()))
         }
         _ => Failure::failed(format!("group {group} has no offsets yet"))
-            .hint("say which topics it shall read: --topics TOPIC"),
+            .hint("specify the topics with --topics TOPIC"),
     }
 }
 
@@ -308,12 +310,13 @@ fn refuse_if_moved(now: &Offsets, shown: &[Change], group: &str) -> Result {
     };
     let at = |offset: Option<Offset>| offset.map_or("nothing".to_owned(), |at| at.to_string());
     Err(Failure::failed(format!(
-        "group {group} has committed {} of {} meanwhile, not {}: nothing was changed",
+        "group {group} has committed offset {} of {} in the meantime, instead of {}: nothing was \
+         changed",
         at(now_at(change)),
         change.partition,
         at(change.before)
     ))
-    .hint("run this again: it shows where the group is now"))
+    .hint("run the command again to see the group's current offsets"))
 }
 
 fn refused(group: &str, error: Error) -> Failure {
@@ -321,7 +324,7 @@ fn refused(group: &str, error: Error) -> Failure {
     let failure = Failure::from(error);
     match has_members {
         true => failure.hint(format!(
-            "a member has joined {group} meanwhile: stop it and try again"
+            "a member joined {group} in the meantime: stop it and try again"
         )),
         false => failure,
     }
@@ -379,7 +382,9 @@ mod tests {
         assert!(refuse_if_moved(&Offsets::new(), &[shown(None)], "g").is_ok());
         let refused = refuse_if_moved(&now(80), &[shown(Some(50))], "g").expect_err("it read on");
         assert!(
-            refused.message.contains("80 of t-0 meanwhile, not 50"),
+            refused
+                .message
+                .contains("80 of t-0 in the meantime, instead of 50"),
             "{refused}"
         );
     }

@@ -23,11 +23,11 @@ pub(crate) fn topic_part(text: &str) -> Result<TopicPart, String> {
         None => (text, None),
     };
     if topic.is_empty() {
-        return Err("write TOPIC or TOPIC:0,1".to_owned());
+        return Err("expected TOPIC or TOPIC:0,1".to_owned());
     }
     let number = |index: &str| {
         let parsed = index.trim().parse::<i32>().ok().filter(|n| *n >= 0);
-        parsed.ok_or_else(|| format!("{index:?} is no partition: write TOPIC:0,1"))
+        parsed.ok_or_else(|| format!("{index:?} is not a partition number: expected TOPIC:0,1"))
     };
     let partitions = indexes.map(|all| all.split(',').map(number).collect());
     Ok(TopicPart {

@@ -69,7 +69,9 @@ impl Place {
         let shift = self.shift_by.map(Target::Shift);
         let offset = self.to_offset.map(Target::Offset);
         shift.or(offset).ok_or_else(|| {
-            "where to? Write --to start, end, @TIME, +N, -N, N, group:OTHER or file:FILE".to_owned()
+            "no target offset specified: add --to start, end, @TIME, +N, -N, N, group:OTHER or \
+             file:FILE"
+                .to_owned()
         })
     }
 }
