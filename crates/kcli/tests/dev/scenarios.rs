@@ -123,7 +123,7 @@ fn taken_ports(binary: &Path) {
 fn lifecycle(binary: &Path) {
     let cluster = Cluster::start(binary, 3);
     let again = cluster.kcli("dev start").ok();
-    assert!(again.stderr.contains("up already"), "{}", again.stderr);
+    assert!(again.stderr.contains("already running"), "{}", again.stderr);
     cluster.kcli("dev start --brokers 5").exits(1);
     cluster.kcli("dev kill 9").exits(2);
     cluster.kcli("dev pause 2").ok();
@@ -186,7 +186,7 @@ fn a_process_that_is_not_ours_is_left_alone(cluster: &Cluster) {
     fs::write(&file, state.to_string()).expect("written");
     let refused = cluster.kcli("dev kill 3").exits(1);
     assert!(
-        refused.stderr.contains("down already"),
+        refused.stderr.contains("already down"),
         "{}",
         refused.stderr
     );
@@ -307,7 +307,7 @@ fn secure(binary: &Path) {
     );
     // Started again, it is as secure as before.
     let again = cluster.kcli("dev start").ok();
-    assert!(again.stderr.contains("up already"), "{}", again.stderr);
+    assert!(again.stderr.contains("already running"), "{}", again.stderr);
     cluster.kcli("dev wipe --yes").ok();
     assert!(!cluster.path("dev").exists_now(), "the folder is gone");
 }
@@ -367,7 +367,7 @@ fn audit_of_starts(binary: &Path) {
     cluster.kcli("dev restart 3 --timeout 120s").ok();
     cluster.kcli("cluster health --wait 60s").ok();
     let lost = cluster.kcli("audit t").exits(10);
-    let why = "what it lacks is not due for retention";
+    let why = "the missing records are not due for deletion by retention";
     assert!(lost.stderr.contains(why), "{}", lost.stderr);
     // As soon as the leader may delete the same, by size or by age, nothing is wrong.
     for (key, value) in [("retention.bytes", "1000000"), ("retention.ms", "1")] {

@@ -52,7 +52,7 @@ pub(crate) fn a_group_is_sent_where_a_word_says(cluster: &Cluster) {
     }
     let clamped = run(cluster, "group reset words --to +9 --dry-run").ok();
     assert!(
-        clamped.contains("15 is not there yet: the log ends at 6"),
+        clamped.contains("15 is out of range: the log ends at 6"),
         "{clamped}"
     );
     let planned = run(cluster, "group reset words --to -2 --dry-run -o json").json();

@@ -205,7 +205,7 @@ pub(crate) fn a_hanging_transaction_is_found_and_aborted(cluster: &Cluster) {
     assert_eq!((found.status, &*found.stdout), (10, "txn-hang/0\n"));
     let doctor = run(cluster, "cluster doctor").stdout;
     assert!(
-        doctor.contains("a transaction hangs in txn-hang-0"),
+        doctor.contains("hanging transaction in txn-hang-0"),
         "{doctor}"
     );
     let tool = format!(
