@@ -314,7 +314,7 @@ fn other_protocol(error: &net::client::Error) -> &'static str {
             announced_bytes, ..
         }) => *announced_bytes,
         net::client::Error::Closed => {
-            return "it closed the connection, as a TLS port would; for TLS, set security.protocol=SSL";
+            return "it closed the connection, as TLS ports do: for TLS, set security.protocol=SSL";
         }
         _ => return "it sent unrecognized data",
     };

@@ -198,7 +198,10 @@ pub enum Error {
         end: types::Offset,
     },
     /// The group has not committed an offset for these partitions, and `auto.offset.reset` is `none`.
-    #[error("group {group} has no committed offset for {}, and auto.offset.reset is none", names(.partitions))]
+    #[error(
+        "group {group} has no committed offset for {}, and auto.offset.reset is none",
+        names(.partitions)
+    )]
     NothingCommitted {
         /// The group.
         group: String,

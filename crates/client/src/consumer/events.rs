@@ -247,7 +247,12 @@ impl Consumer {
             Some(Reset::Earliest) => OffsetSpec::Earliest,
             Some(Reset::Latest) => OffsetSpec::Latest,
         };
-        tracing::warn!(%partition, %error, ?spec, "the position is out of range; resetting the offset");
+        tracing::warn!(
+            %partition,
+            %error,
+            ?spec,
+            "the position is out of range; resetting the offset"
+        );
         let request_id = self.reading.next_request_id();
         if let Some(position) = self.reading.positions.get_mut(&partition) {
             position.is_resetting = true;

@@ -99,7 +99,11 @@ impl Consumer {
         if self.config.reset.is_none() {
             return Err(error);
         }
-        tracing::warn!(%partition, %error, "log truncation detected; resuming at the divergent offset");
+        tracing::warn!(
+            %partition,
+            %error,
+            "log truncation detected; resuming at the divergent offset"
+        );
         self.reading.assign(partition, place);
         Ok(())
     }

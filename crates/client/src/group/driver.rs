@@ -169,7 +169,11 @@ impl Driver {
                 self.notice_topics(now);
             }
             Err(error) if error.is_retriable() => {
-                tracing::debug!(group = self.config.group_id, %error, "group request failed; retrying");
+                tracing::debug!(
+                    group = self.config.group_id,
+                    %error,
+                    "group request failed; retrying"
+                );
                 let mut trouble = self.shared.trouble.lock();
                 let since = trouble.take().map_or(now, |(since, _)| since);
                 *trouble = Some((since, error));
@@ -245,7 +249,11 @@ impl Driver {
                 self.member.on_topics(self.moment(now), &self.known);
             }
             Err(error) => {
-                tracing::debug!(group = self.config.group_id, %error, "topic metadata lookup failed; retrying");
+                tracing::debug!(
+                    group = self.config.group_id,
+                    %error,
+                    "topic metadata lookup failed; retrying"
+                );
                 return now + LOOK_AGAIN;
             }
         }

@@ -168,7 +168,11 @@ impl GroupConsumer {
                     }
                 }
                 Err(error) => {
-                    tracing::debug!(%partition, %error, "looking up the start position failed; retrying");
+                    tracing::debug!(
+                        %partition,
+                        %error,
+                        "looking up the start position failed; retrying"
+                    );
                     let is_awaited = self.starting.on_failed(&partition, request_id, again_at);
                     if is_awaited && !start::may_help(&error) {
                         outcome = outcome.and(Err(error));

@@ -244,7 +244,13 @@ impl Sender {
                 let topic = &parcel.topic.name;
                 let has_moved = is_led_elsewhere(topic, parcel.partition) == Some(true);
                 if let Err(error) = &result {
-                    tracing::debug!(node_id, %topic, partition = parcel.partition, %error, "produce failed");
+                    tracing::debug!(
+                        node_id,
+                        %topic,
+                        partition = parcel.partition,
+                        %error,
+                        "produce failed"
+                    );
                     let partition = TopicPartition::new(Arc::clone(topic), parcel.partition);
                     self.shared
                         .note_trouble(now, node_id, Some(partition), error);

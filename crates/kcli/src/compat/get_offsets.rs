@@ -101,15 +101,13 @@ fn place(text: &str) -> Result<Option<OffsetSpec>> {
         "earliest" | "-2" | "earliest-local" | "-4" => OffsetSpec::Earliest,
         "max-timestamp" | "-3" => OffsetSpec::MaxTimestamp,
         "latest-tiered" | "-5" | "earliest-pending-upload" | "-6" => return Ok(None),
-        _ => {
-            match text.parse() {
-                Ok(ms) => OffsetSpec::Timestamp(ms),
-                Err(_) => {
-                    return Err(Failure::usage(format!("Malformed time argument {text}."))
-                    .hint("expected latest, earliest, max-timestamp or a timestamp in milliseconds"));
-                }
+        _ => match text.parse() {
+            Ok(ms) => OffsetSpec::Timestamp(ms),
+            Err(_) => {
+                return Err(Failure::usage(format!("Malformed time argument {text}."))
+                    .hint("expected latest, earliest, max-timestamp or a time in milliseconds"));
             }
-        }
+        },
     }))
 }
 

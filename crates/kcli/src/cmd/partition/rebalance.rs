@@ -184,7 +184,11 @@ async fn elect(admin: &Admin, changes: &[Change]) {
     for (name, result) in elected.unwrap_or_default() {
         match result {
             Err(error) if error.code() != Some(ErrorCode::ElectionNotNeeded) => {
-                tracing::warn!(partition = %name, %error, "its preferred replica is not the leader yet");
+                tracing::warn!(
+                    partition = %name,
+                    %error,
+                    "its preferred replica is not the leader yet"
+                );
             }
             _ => {}
         }

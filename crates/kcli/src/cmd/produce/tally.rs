@@ -100,7 +100,8 @@ mod tests {
         assert_eq!(
             remedy(2, &[3], &[4], Some(6)),
             format!(
-                "2 records are written; not written: a, line 3; not acknowledged, but possibly written: a, line 4; \
+                "2 records are written; not written: a, line 3; \
+                 not acknowledged, but possibly written: a, line 4; \
                  not sent: a, line 6, and all after it. {look}"
             )
         );
