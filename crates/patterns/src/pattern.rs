@@ -14,7 +14,7 @@ use crate::rewrite::{PatternSyntax, rewrite};
 use crate::tree::PatternTree;
 
 /// The longest string of the Kafka protocol.
-const TEXT_BYTES_MAX: usize = 32_767;
+pub(crate) const TEXT_BYTES_MAX: usize = 32_767;
 /// Levels of the syntax tree, which is walked recursively.
 const NESTING_MAX: u32 = 250;
 const STEPS_PER_PATTERN: usize = 500;

@@ -238,6 +238,17 @@ fn a_predicate_serves_any_number_of_names_or_fails_for_good() {
     assert_eq!(costly.check(), Err(Error::TooCostly));
 }
 
+#[test]
+fn a_predicate_serves_repeated_passes_with_a_long_list_of_names() {
+    let name = |index: u32| format!("{:08x}.orders.v1", index.wrapping_mul(0x9e37_79b9));
+    let names: Vec<String> = (0..5000).map(name).collect();
+    let predicate = NamePredicate::new(&compile(&names[..1500].join("|"), Java).unwrap());
+    for _pass in 0..10 {
+        let matching = names.iter().filter(|name| predicate.matches(name));
+        assert_eq!(matching.count(), 1500);
+    }
+}
+
 /// Patterns that mean the same here and in `regex-automata`.
 fn common_pattern() -> impl Strategy<Value = String> {
     let atoms = r"a b K ñ Λ . [a-ñ] [^bλ] \p{Lu} \P{Greek} [\pL&&[^ñ]] (?i:k) (?i:[^Ñ]) (?i:[α-ω]) ^ $ (?m:^) (?-u:\b)";
