@@ -3,7 +3,7 @@
 
 use crate::key::Scope;
 use crate::value::Kind;
-use crate::{of_listener, table};
+use crate::{of_listener, table, tls};
 
 const PREFIXES: [&str; 9] = [
     "allow.everyone.",
@@ -51,30 +51,24 @@ const INERT: [&str; 23] = [
 ];
 
 pub(crate) const PLAIN_USERS: &str = "plain.sasl.jaas.config";
-const STORE_KEYS: [&str; 10] = [
-    "ssl.key.password",
-    "ssl.keystore.certificate.chain",
-    "ssl.keystore.key",
-    "ssl.keystore.location",
-    "ssl.keystore.password",
-    "ssl.keystore.type",
-    "ssl.truststore.certificates",
-    "ssl.truststore.location",
-    "ssl.truststore.password",
-    "ssl.truststore.type",
-];
 
 /// Why any other security key is rejected at run time.
-pub(crate) const ONLY_THESE: &str = "At run time only a listener's ssl.keystore.*, ssl.truststore.*, ssl.key.password and \
-                                     plain.sasl.jaas.config change, with the listener's name in lower case. Set it in \
-                                     the node's file, and restart the node.";
+pub(crate) const ONLY_THESE: &str = "Only a listener's ssl.keystore.*, ssl.truststore.*, \
+     ssl.key.password and plain.sasl.jaas.config can be updated at run time, with the listener \
+     name in lower case. Set this key in server.properties, and restart the node.";
+
+/// Whether the key is one of the [`tls::KEYS`] that describe a keystore or a truststore.
+fn is_store_key(key: &str) -> bool {
+    let prefixes = ["ssl.key.", "ssl.keystore.", "ssl.truststore."];
+    tls::KEYS.contains(&key) && prefixes.iter().any(|prefix| key.starts_with(prefix))
+}
 
 /// The listener, if `name` is one of its security keys that change at run time.
 #[must_use]
 pub fn dynamic_listener_of(name: &str) -> Option<&str> {
     let (listener, key) = of_listener::split(name)?;
     let is_applied =
-        (key == PLAIN_USERS || STORE_KEYS.contains(&key)) && !listener.contains(char::is_uppercase);
+        (key == PLAIN_USERS || is_store_key(key)) && !listener.contains(char::is_uppercase);
     is_applied.then_some(listener)
 }
 
