@@ -16,8 +16,8 @@ const MATCH: &str = "match";
 /// Subscriptions of a cluster, and of one request. The controller compiles a request's patterns between two heartbeats,
 /// and every broker compiles all of them before it shows a change.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
-/// For compiling the patterns of one new subscription: enough for about 2,000 characters.
-const COMPILE_STEPS: usize = 32_000;
+/// For compiling the patterns of one new subscription: enough for about 1,500 characters.
+const COMPILE_STEPS: usize = 24_000;
 /// For matching one client against one subscription.
 const MATCH_STEPS: usize = 20_000;
 /// Patterns of one subscription. There are six selectors.
@@ -111,7 +111,8 @@ fn compile_all(
     mut budget: PatternBudget,
 ) -> Result<Vec<(Selector, CompiledPattern)>, Invalid> {
     if items(text).count() > PATTERNS_MAX {
-        let reason = format!("A subscription has at most {PATTERNS_MAX} client matching patterns");
+        let reason =
+            format!("A subscription can have at most {PATTERNS_MAX} client matching patterns");
         return Err(Invalid::Conflict(reason));
     }
     let illegal = |item| Invalid::Conflict(format!("Illegal client matching pattern: {item}"));
@@ -154,6 +155,13 @@ mod tests {
             Subscription::read(&|key| (key == MATCH).then_some(text)).expect("valid");
         assert!(subscription.matches(|_| "año.a".to_owned()));
         assert!(!subscription.matches(|_| "año.b".to_owned()));
+    }
+
+    #[test]
+    fn a_new_subscription_has_room_for_about_1500_characters() {
+        let check = |count| check_match([(MATCH, &*format!("client_id={}", "app|".repeat(count)))]);
+        assert_eq!(check(375), Ok(()));
+        assert!(check(550).is_err());
     }
 
     #[test]
