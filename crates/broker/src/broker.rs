@@ -20,23 +20,23 @@ use tracing::{info, warn};
 
 use crate::api::KafkaService;
 use crate::audit::Replicas;
-use crate::background::threads::join;
-use crate::background::workers::run_blocking;
 use crate::background::{Background, housekeeping};
+use crate::broker_metrics::Scrape;
+use crate::broker_metrics::lag::{self, OwnEnds};
+use crate::coordinators::group::MovedGroups;
+use crate::coordinators::transaction;
 use crate::error::BrokerError;
-use crate::from_brokers::FromBrokers;
-use crate::groups::MovedGroups;
-use crate::inter_broker::InterBroker;
+use crate::executor::threads::join;
+use crate::executor::workers::run_blocking;
+use crate::lifecycle::from_brokers::FromBrokers;
 use crate::lifecycle::heartbeat::{self, Pulse};
+use crate::lifecycle::inter_broker::InterBroker;
 use crate::lifecycle::signs::Signs;
-use crate::lifecycle::stage::Stage;
 use crate::lifecycle::{listeners, registration};
-use crate::measuring::Scrape;
-use crate::measuring::lag::{self, OwnEnds};
 use crate::observer::Observer;
 use crate::replica;
+use crate::stage::Stage;
 use crate::state::{BrokerOptions, BrokerState};
-use crate::transactions;
 
 /// How long a stopping broker waits for its leaderships to be taken over.
 const HANDOVER_MAX: Duration = Duration::from_secs(5);
@@ -162,7 +162,7 @@ impl Broker {
             self.stage.send_replace(Stage::OpeningLogs { done, found });
             if let Ok(opened) = timeout(PROGRESS_INTERVAL, &mut opening).await {
                 let took = self.state.clock.monotonic().saturating_sub(begun);
-                self.state.measured.recovery.get_or_init(|| took);
+                self.state.metrics.recovery.get_or_init(|| took);
                 return opened;
             }
         }
@@ -196,7 +196,7 @@ impl Broker {
             state.groups.run(stop).await;
             Ok(())
         });
-        let coordinating = transactions::run(Arc::clone(&self.state), self.stop_tasks.clone());
+        let coordinating = transaction::run(Arc::clone(&self.state), self.stop_tasks.clone());
         self.spawn("transactions", async move {
             coordinating.await;
             Ok(())

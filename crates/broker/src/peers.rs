@@ -5,21 +5,22 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use config::server::ServerConfig;
+use metadata::BrokerRegistration;
 use parking_lot::Mutex;
 use protocol::{Request, frame};
 use rpc::requests::{self, Caller, Failed, Origin, Token};
 use rpc::transport::Dialler;
+use rpc::transport::address;
 use tracing::debug;
 use types::{BrokerEpoch, NodeId};
 
-use crate::images::Images;
-use crate::peer_address::address_of;
+use crate::metadata_cache::MetadataCache;
 
 /// The streams to other brokers. Shared; locked for a lookup.
 #[derive(Debug)]
 pub(crate) struct Peers {
     config: Arc<ServerConfig>,
-    images: Arc<Images>,
+    metadata_cache: Arc<MetadataCache>,
     dialler: Dialler,
     by_node: Mutex<HashMap<NodeId, Peer>>,
 }
@@ -32,10 +33,14 @@ struct Peer {
 }
 
 impl Peers {
-    pub(crate) fn new(config: Arc<ServerConfig>, images: Arc<Images>, dialler: Dialler) -> Self {
+    pub(crate) fn new(
+        config: Arc<ServerConfig>,
+        metadata_cache: Arc<MetadataCache>,
+        dialler: Dialler,
+    ) -> Self {
         Self {
             config,
-            images,
+            metadata_cache,
             dialler,
             by_node: Mutex::default(),
         }
@@ -86,7 +91,7 @@ impl Peers {
 
     fn caller(&self, own_epoch: BrokerEpoch, node: NodeId) -> Option<Caller> {
         let mut peers = self.by_node.lock();
-        let image = self.images.newest();
+        let image = self.metadata_cache.newest();
         let broker = image.broker(node)?;
         let epochs = (broker.epoch, own_epoch);
         if let Some(peer) = peers.get(&node).filter(|peer| peer.epochs == epochs) {
@@ -114,7 +119,7 @@ impl Peers {
 
     /// These brokers have changed: the streams to former processes end, and the calls on them fail at once.
     pub(crate) fn forget<'a>(&self, changed: impl Iterator<Item = &'a NodeId>) {
-        let image = self.images.newest();
+        let image = self.metadata_cache.newest();
         let mut peers = self.by_node.lock();
         for node in changed {
             let epoch = image.broker(*node).map(|broker| broker.epoch);
@@ -126,4 +131,15 @@ impl Peers {
             }
         }
     }
+}
+
+/// Where a broker listens for others, in the form that a [`Dialler`](rpc::transport::Dialler) takes.
+pub(crate) fn address_of(broker: &BrokerRegistration, listener_name: &str) -> Option<String> {
+    let listener = broker.listener(listener_name)?;
+    let host_and_port = if listener.host.contains(':') {
+        format!("[{}]:{}", listener.host, listener.port)
+    } else {
+        format!("{}:{}", listener.host, listener.port)
+    };
+    Some(address(&host_and_port, listener.security_protocol))
 }

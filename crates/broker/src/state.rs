@@ -18,34 +18,34 @@ use rpc::transport::Dialler;
 use storage::LogDirs;
 use types::{BrokerEpoch, Clock, NodeId};
 
-use crate::audit_log::AuditLog;
-use crate::background::timers::Timers;
-use crate::background::workers::Workers;
-use crate::configs;
-use crate::creating::AutoCreate;
-use crate::disk_space::DiskSpace;
+use crate::access::audit_log::AuditLog;
+use crate::auto_create::AutoCreate;
+use crate::broker_metrics::BrokerMetrics;
+use crate::broker_metrics::subscriptions::Subscriptions;
+use crate::coordinators::group::Groups;
+use crate::coordinators::producer_ids::ProducerIds;
+use crate::coordinators::runtime::Surroundings;
+use crate::coordinators::transaction::Transactions;
+use crate::executor::timers::Timers;
+use crate::executor::workers::Workers;
+use crate::fetch_session::response_budget::ResponseBudget;
 use crate::fetch_session::{Limits, SessionCache};
-use crate::groups::Groups;
-use crate::hosting::Surroundings;
-use crate::images::Images;
-use crate::lease::Lease;
-use crate::measured::Measured;
+use crate::metadata_cache::MetadataCache;
+use crate::metadata_cache::configs;
+use crate::metadata_cache::lease::Lease;
+use crate::metadata_cache::recently_lost::RecentlyLost;
+use crate::metadata_cache::topic_listings::TopicListings;
+use crate::partition::disk_space::DiskSpace;
+use crate::partition::failed_partitions::FailedPartitions;
+use crate::partition::map::Partitions;
 use crate::partition::sync_queue::SyncQueues;
-use crate::partitions::Partitions;
+use crate::partition::unclaimed::Unclaimed;
 use crate::peers::Peers;
-use crate::producer_ids::ProducerIds;
-use crate::recently_lost::RecentlyLost;
-use crate::recovery::BrokerRecovery;
+use crate::quota::ClientQuotaManager;
 use crate::replica::Replication;
-use crate::response_budget::ResponseBudget;
+use crate::replica::recovery::BrokerRecovery;
 use crate::schema_registry::SchemaHost;
-use crate::subscriptions::Subscriptions;
-use crate::topic_listings::TopicListings;
-use crate::transactions::Transactions;
-use crate::troubled::Troubled;
-use crate::unclaimed::Unclaimed;
-use crate::usage::Usage;
-use crate::validation::Validator;
+use crate::schema_registry::validation::Validator;
 
 /// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
 const WORKER_THREADS_PER_DISK: usize = 4;
@@ -126,16 +126,16 @@ pub(crate) struct BrokerState {
     /// Set once such a topic exists. Until then Produce does not look for one.
     pub(crate) has_custom_compression_level: AtomicBool,
     pub(crate) lease: Arc<Lease>,
-    pub(crate) images: Arc<Images>,
+    pub(crate) metadata_cache: Arc<MetadataCache>,
     /// One thread at a time acts on what the cluster decided.
     pub(crate) applying: Mutex<()>,
-    pub(crate) troubled: Arc<Troubled>,
+    pub(crate) failed_partitions: Arc<FailedPartitions>,
     pub(crate) unclaimed: Unclaimed,
     pub(crate) recovery: BrokerRecovery,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) audit: AuditLog,
-    pub(crate) usage: Usage,
-    pub(crate) measured: Measured,
+    pub(crate) quotas: ClientQuotaManager,
+    pub(crate) metrics: BrokerMetrics,
     cluster_id: String,
     broker_epoch: AtomicI64,
 }
@@ -149,7 +149,7 @@ impl BrokerState {
         if let Some(cluster_id) = &options.cluster_id {
             options.controllers.name_cluster(cluster_id);
         }
-        let images = Arc::<Images>::default();
+        let metadata_cache = Arc::<MetadataCache>::default();
         let lease = Arc::<Lease>::default();
         let events = Arc::<Recorder>::default();
         let disk_space = DiskSpace::new(options.config.node_id, Arc::clone(&events));
@@ -158,7 +158,7 @@ impl BrokerState {
         let workers = Arc::new(Workers::new("worker", threads_max, WORKER_JOBS_MAX));
         let broker = Surroundings {
             clock: Arc::clone(&options.clock),
-            images: Arc::clone(&images),
+            metadata_cache: Arc::clone(&metadata_cache),
             lease: Arc::clone(&lease),
             workers: Arc::clone(&workers),
         };
@@ -166,8 +166,11 @@ impl BrokerState {
         let transactions =
             Transactions::new(&options.config, broker.clone(), Arc::clone(&producer_ids));
         let groups = Groups::new(Arc::clone(&options.config), broker, options.dialler.clone());
-        let subscriptions =
-            Subscriptions::new(&options.config.client_telemetry, &options.clock, &images);
+        let subscriptions = Subscriptions::new(
+            &options.config.client_telemetry,
+            &options.clock,
+            &metadata_cache,
+        );
         let clients = Arc::downgrade(&subscriptions.clients);
         options.metrics.add(clients);
         Arc::new(Self {
@@ -176,7 +179,7 @@ impl BrokerState {
             transactions,
             peers: Peers::new(
                 Arc::clone(&options.config),
-                Arc::clone(&images),
+                Arc::clone(&metadata_cache),
                 options.dialler.clone(),
             ),
             schema_host: SchemaHost::default(),
@@ -184,12 +187,12 @@ impl BrokerState {
             compressors: Workers::new("compressor", COMPRESSOR_THREADS_MAX, WORKER_JOBS_MAX),
             has_custom_compression_level: AtomicBool::new(false),
             lease,
-            images,
+            metadata_cache,
             workers,
             lister: Workers::new("lister", 1, WORKER_JOBS_MAX),
             topic_listings: TopicListings::default(),
             client_workers: Workers::new("reader", threads_max, WORKER_JOBS_MAX),
-            usage: Usage::new(&options.config.quotas),
+            quotas: ClientQuotaManager::new(&options.config.quotas),
             config: options.config,
             sync_queues: SyncQueues::new(&options.log_dirs, &options.clock),
             log_dirs: options.log_dirs,
@@ -211,11 +214,11 @@ impl BrokerState {
             events,
             recently_lost: RecentlyLost::default(),
             applying: Mutex::default(),
-            troubled: Arc::default(),
+            failed_partitions: Arc::default(),
             unclaimed: Unclaimed::default(),
             recovery: BrokerRecovery::default(),
             audit: AuditLog::default(),
-            measured: Measured::new(options.metrics),
+            metrics: BrokerMetrics::new(options.metrics),
             cluster_id: options.cluster_id.unwrap_or_default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),
         })
@@ -234,15 +237,15 @@ impl BrokerState {
     /// What the cluster has decided, as far as this broker knows. Take it once per request: two calls
     /// may see two images.
     pub(crate) fn image(&self) -> Guard<Arc<MetadataImage>> {
-        self.images.newest()
+        self.metadata_cache.newest()
     }
 
     /// Shows another image to requests. For the metadata observer alone.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>) {
         self.recently_lost.on_image(&image, self.clock.monotonic());
-        self.usage.on_image(&image);
+        self.quotas.on_image(&image);
         self.subscriptions.on_image(&image);
-        self.images.publish(image);
+        self.metadata_cache.publish(image);
     }
 
     /// Waits until the image shows this broker's own registration in service.
@@ -250,7 +253,7 @@ impl BrokerState {
     /// # Cancel safety
     /// Cancel-safe.
     pub(crate) async fn wait_until_unfenced(&self) {
-        let mut offsets = self.images.offsets();
+        let mut offsets = self.metadata_cache.offsets();
         while !self.is_in_service() {
             // The sender is ours, so this ends only with news.
             if offsets.changed().await.is_err() {

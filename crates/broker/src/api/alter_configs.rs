@@ -19,8 +19,8 @@ use super::Ctx;
 use super::describe_configs::{self, BROKER_LOGGER, check_broker_id};
 use super::forward::on_behalf;
 use super::partly::{Partly, hand_on, hand_on_later};
-use crate::background::workers::run_blocking;
-use crate::lifecycle::dynamic_security::{self, SecurityConfigs};
+use crate::access::dynamic_security::{self, SecurityConfigs};
+use crate::executor::workers::run_blocking;
 
 /// The operation of `IncrementalAlterConfigs` that removes a key.
 pub(super) const DELETE: i8 = 1;

@@ -10,7 +10,7 @@ use protocol::{ApiKey, Str, frame};
 use types::{ErrorCode, NodeId};
 
 use super::{Ctx, SERVED};
-use crate::subscriptions::Subscriptions;
+use crate::broker_metrics::subscriptions::Subscriptions;
 
 /// Advertised only while the cluster has a subscription, so that clients send nothing in vain.
 const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushTelemetry];

@@ -25,8 +25,8 @@ use serde::de::DeserializeOwned;
 use types::ErrorCode;
 
 use self::asking::{Asking, Refused};
-use crate::access::Asker;
-use crate::metered::Metered;
+use crate::access::ClientIdentity;
+use crate::quota::RequestQuota;
 use crate::state::BrokerState;
 
 type Answering = BoxFuture<'static, Result<Bytes, Refused>>;
@@ -59,10 +59,10 @@ pub(super) fn handle(
     let Ok(question) = Question::decode(frame) else {
         return Reply::Close("malformed request");
     };
-    let metered = Metered::of_client(state, connection, question.client_id.as_ref());
+    let metered = RequestQuota::of_client(state, connection, question.client_id.as_ref());
     let asking = Asking {
         state: Arc::clone(state),
-        asker: Asker::of(connection),
+        identity: ClientIdentity::of(connection),
     };
     let answering = route(asking, &question);
     if let Some(metered) = &metered {

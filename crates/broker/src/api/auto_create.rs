@@ -5,9 +5,9 @@ use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use protocol::{ApiKey, Str};
 
 use super::Ctx;
-use crate::groups::OFFSETS_TOPIC;
-use crate::topic_creation::{self, VERSION};
-use crate::transactions::TRANSACTIONS_TOPIC;
+use crate::auto_create::{self, VERSION};
+use crate::coordinators::group::OFFSETS_TOPIC;
+use crate::coordinators::transaction::TRANSACTIONS_TOPIC;
 
 /// Sets the creation of these topics going, on behalf of the client that asked for them.
 pub(super) fn start(ctx: &Ctx<'_>, names: Vec<Str>) {
@@ -88,7 +88,7 @@ fn start_internal(ctx: &Ctx<'_>, name: &'static str, num_partitions: i32, segmen
 }
 
 fn begin(ctx: &Ctx<'_>, names: Vec<Str>, by: By, creatable: impl Fn(&Str) -> CreatableTopic) {
-    topic_creation::begin(ctx.state, names, creatable, |body| {
+    auto_create::begin(ctx.state, names, creatable, |body| {
         let mut request = super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body);
         if by == By::Broker {
             request.principal.clear();

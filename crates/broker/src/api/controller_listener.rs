@@ -40,7 +40,7 @@ use super::{
     unregister_controller,
 };
 use crate::access;
-use crate::audit_log::AuditLog;
+use crate::access::audit_log::AuditLog;
 
 /// The requests that Kafka's `Admin` sends to controllers.
 const SERVED: [ApiKey; 17] = [
@@ -226,9 +226,9 @@ impl ControllerApis {
         let policy = self.config.access.as_ref();
         let is_authorized = policy.is_none_or(|policy| policy.super_users.contains(principal));
         if !is_authorized {
-            let (now, asker) = (self.clock.monotonic(), (principal, connection.peer.ip()));
+            let (now, identity) = (self.clock.monotonic(), (principal, connection.peer.ip()));
             let needed = (Operation::All, ResourceKind::Cluster, CLUSTER);
-            self.audit.denied(now, asker, header.api_key, needed);
+            self.audit.denied(now, identity, header.api_key, needed);
         }
         is_authorized
     }

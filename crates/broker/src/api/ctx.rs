@@ -18,8 +18,8 @@ use types::ErrorCode;
 
 use super::lookup::TopicRef;
 use crate::access;
-use crate::measured::requests::Timed;
-use crate::metered::Metered;
+use crate::broker_metrics::requests::Timed;
+use crate::quota::RequestQuota;
 use crate::state::BrokerState;
 
 /// One request's surroundings.
@@ -32,7 +32,7 @@ pub(crate) struct Ctx<'a> {
     /// The request's header; its version is one that the API has.
     pub(crate) header: &'a RequestHeader,
     /// Counts what the request uses of the client's quotas, if there are any.
-    pub(crate) metered: Option<&'a Arc<Metered>>,
+    pub(crate) metered: Option<&'a Arc<RequestQuota>>,
     /// Counts the request's time and its error.
     pub(crate) timed: Timed,
 }
@@ -65,10 +65,12 @@ impl Ctx<'_> {
         }
         let may = self.guard(&self.image()).may(operation, resource, name);
         if !may {
-            let asker = (self.principal(), self.connection.peer.ip());
+            let identity = (self.principal(), self.connection.peer.ip());
             let (state, wanted) = (self.state, (operation, resource, name));
             let now = state.clock.monotonic();
-            state.audit.denied(now, asker, self.header.api_key, wanted);
+            state
+                .audit
+                .denied(now, identity, self.header.api_key, wanted);
         }
         may
     }
@@ -78,15 +80,15 @@ impl Ctx<'_> {
         &self,
         message: &'static str,
     ) -> impl FnOnce(&dyn std::fmt::Debug) + Send + use<> {
-        let (state, asker, api) = (
+        let (state, identity, api) = (
             Arc::clone(self.state),
-            access::Asker::of(self.connection),
+            access::ClientIdentity::of(self.connection),
             self.header.api_key,
         );
         move |resources| {
             state.audit.changed(
                 state.clock.monotonic(),
-                asker.named(),
+                identity.named(),
                 api,
                 resources,
                 message,
@@ -208,7 +210,7 @@ pub(crate) struct Responder {
     api_key: ApiKey,
     /// The version of the request and its response.
     pub(crate) version: i16,
-    metered: Option<Arc<Metered>>,
+    metered: Option<Arc<RequestQuota>>,
     pub(crate) timed: Timed,
 }
 

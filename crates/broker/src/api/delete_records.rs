@@ -26,7 +26,7 @@ use types::{ErrorCode, NodeId, Offset};
 use super::Ctx;
 use super::lookup::{self, TopicRef};
 use super::view::is_internal;
-use crate::background::timers::{Deadline, Expire};
+use crate::executor::timers::{Deadline, Expire};
 use crate::partition::{DeleteFailure, DeletionWait, Partition, WaitsThere};
 use crate::state::BrokerState;
 
@@ -116,7 +116,7 @@ async fn wait_for_replicas(
     unfinished: &mut Vec<Unfinished>,
     answer: &mut DeleteRecordsResponse,
 ) {
-    let mut images = state.images.offsets();
+    let mut metadata_cache = state.metadata_cache.offsets();
     loop {
         // Asked first: what is there when the time is over still counts.
         let is_over = wait.is_over();
@@ -134,7 +134,7 @@ async fn wait_for_replicas(
         tokio::select! {
             () = wait.news() => {}
             // Brokers come and go, and so do replicas.
-            Ok(()) = images.changed() => {}
+            Ok(()) = metadata_cache.changed() => {}
         }
     }
 }

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use types::ErrorCode;
 
 use super::Ctx;
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use poll::Fetch;
 use round::Terms;
 
@@ -80,12 +80,12 @@ fn terms(ctx: &Ctx<'_>, request: &FetchRequest) -> Terms {
         may_follow: ctx.version() >= FIRST_VERSION_WITH_RACK,
         // A copy: a slice would keep the connection's read buffer for as long as the fetch waits.
         rack: (is_by_rack && !request.rack_id.is_empty()).then(|| (*request.rack_id).into()),
-        asker: ctx
+        identity: ctx
             .state
             .config
             .access
             .is_some()
-            .then(|| Asker::of(ctx.connection)),
+            .then(|| ClientIdentity::of(ctx.connection)),
     }
 }
 

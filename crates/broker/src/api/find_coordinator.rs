@@ -5,7 +5,7 @@
 //! transactions yet, the broker that is asked names itself, and then refuses the id (see [`super::transaction`]).
 //!
 //! A client asks most urgently when its coordinator has just died, and before the controller has
-//! decided: the answer then waits for the controller's word (see [`crate::recently_lost`]).
+//! decided: the answer then waits for the controller's word (see [`crate::metadata_cache::recently_lost`]).
 
 use std::sync::Arc;
 
@@ -24,8 +24,8 @@ use types::{ErrorCode, NodeId};
 use super::transaction::are_served;
 use super::view::{Address, View};
 use super::{Ctx, auto_create};
-use crate::access::Asker;
-use crate::groups::{OFFSETS_TOPIC, partition_of};
+use crate::access::ClientIdentity;
+use crate::coordinators::group::{OFFSETS_TOPIC, partition_of};
 use crate::state::BrokerState;
 
 /// Since which version an answer names many coordinators.
@@ -40,7 +40,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
         request,
         listener: Arc::clone(&ctx.connection.listener),
         version: ctx.version(),
-        asker: Asker::of(ctx.connection),
+        identity: ClientIdentity::of(ctx.connection),
     };
     create_topic_if_needed(ctx, &asked);
     if ctx.state.recently_lost.may_answer_at_once(ctx.connection)
@@ -54,7 +54,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
         let leaders = |image: &MetadataImage| asked.leaders(image);
         state
             .recently_lost
-            .wait_for_leaders(&state.images, &*state.clock, asked_at, leaders)
+            .wait_for_leaders(&state.metadata_cache, &*state.clock, asked_at, leaders)
             .await;
         asked.answer(&state)
     })
@@ -93,7 +93,7 @@ struct Asked {
     /// The listener's name.
     listener: Arc<str>,
     version: i16,
-    asker: Asker,
+    identity: ClientIdentity,
 }
 
 /// What is answered for one key.
@@ -127,7 +127,7 @@ impl Asked {
         let view = View {
             image: &image,
             listener: &self.listener,
-            guard: self.asker.guard(state, &image),
+            guard: self.identity.guard(state, &image),
         };
         response(view, &self.request, self.version, state.node_id())
     }

@@ -38,7 +38,7 @@ pub(super) async fn ask(state: &BrokerState, request: ForwardRequest) -> Option<
         Ok(forwarded) => {
             // A client that is told early sees what a client of another broker would see.
             let offset = forwarded.metadata_offset;
-            if !state.images.wait_for(offset, CATCH_UP_MAX).await {
+            if !state.metadata_cache.wait_for(offset, CATCH_UP_MAX).await {
                 debug!(offset, "answered before the image was there");
             }
             Some(forwarded.body)

@@ -25,16 +25,16 @@ use types::{ErrorCode, Uuid};
 
 use super::Ctx;
 use crate::access;
-use crate::groups::Asked;
-use crate::partition::Ticket;
+use crate::coordinators::group::Asked;
+use crate::partition::VerificationGuard;
 
 /// Asks one group.
 fn ask(ctx: &Ctx<'_>, request: &Request) -> Asked {
-    ask_with(ctx, request, Ticket::UNASKED)
+    ask_with(ctx, request, VerificationGuard::UNASKED)
 }
 
 /// The ticket is for offsets in a transaction.
-fn ask_with(ctx: &Ctx<'_>, request: &Request, ticket: Ticket) -> Asked {
+fn ask_with(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> Asked {
     let operation = match request {
         Request::OffsetFetch { .. } | Request::Describe(_) | Request::ConsumerDescribe(_) => {
             Operation::Describe
@@ -55,7 +55,7 @@ fn ask_with(ctx: &Ctx<'_>, request: &Request, ticket: Ticket) -> Asked {
             _ => None,
         },
     };
-    ctx.state.groups.ask(&caller, request, ticket)
+    ctx.state.groups.ask(&caller, request, guard)
 }
 
 /// Asks one group, whose answer becomes the response. `finish` takes the answer apart; `None` is a

@@ -7,7 +7,7 @@ use types::{LeaderEpoch, NodeId, PartitionIndex};
 
 use super::lookup::TopicRef;
 use super::view::{Address, View};
-use crate::images::Images;
+use crate::metadata_cache::MetadataCache;
 
 /// A leader, and its epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(super) struct LeaderHint {
 #[derive(Debug)]
 pub(super) struct Hints<'a> {
     view: View<'a>,
-    images: &'a Images,
+    metadata_cache: &'a MetadataCache,
     /// Leaders that were named, each once, with their addresses.
     named: Vec<(NodeId, Option<Address>)>,
 }
@@ -28,12 +28,12 @@ pub(super) struct Hints<'a> {
 impl<'a> Hints<'a> {
     /// `image` is what the request looks at. Leaders may be newer.
     pub(super) const fn new(
-        images: &'a Images,
+        metadata_cache: &'a MetadataCache,
         image: &'a MetadataImage,
         listener: &'a str,
     ) -> Self {
         Self {
-            images,
+            metadata_cache,
             view: View {
                 image,
                 listener,
@@ -54,7 +54,7 @@ impl<'a> Hints<'a> {
         topic: TopicRef<'_>,
         index: PartitionIndex,
     ) -> Option<LeaderHint> {
-        let image = self.images.coming();
+        let image = self.metadata_cache.coming();
         let registration = topic.registration(&image, index)?;
         let leader = registration.leader?;
         if !self.named.iter().any(|(named, _)| *named == leader) {

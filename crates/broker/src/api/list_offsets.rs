@@ -64,7 +64,7 @@ const FIRST_VERSION_WITH_NOT_AVAILABLE: i16 = 5;
 const LOOKS_MAX: usize = 3;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: ListOffsetsRequest) -> Reply {
-    let asker = Asker {
+    let identity = ClientIdentity {
         ctx,
         is_committed_only: request.isolation_level == 1,
         may_follow: request.replica_id == DEBUGGER,
@@ -72,7 +72,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ListOffsetsRequest) -> Reply {
     let mut searches = Vec::new();
     let topics = request.topics.into_iter().enumerate();
     let topics = topics
-        .map(|(place, topic)| asker.topic(place, topic, &mut searches))
+        .map(|(place, topic)| identity.topic(place, topic, &mut searches))
         .collect();
     let response = ListOffsetsResponse {
         topics,
@@ -167,14 +167,14 @@ impl Search {
 }
 
 /// What is the same for all partitions of a request.
-struct Asker<'a> {
+struct ClientIdentity<'a> {
     ctx: &'a Ctx<'a>,
     is_committed_only: bool,
     /// From any replica, not from the leader alone.
     may_follow: bool,
 }
 
-impl Asker<'_> {
+impl ClientIdentity<'_> {
     fn topic(
         &self,
         place: usize,

@@ -59,7 +59,7 @@ pub(crate) fn find(
         match why_missing(image, local, topic, index) {
             // It may have moved away, which that image does not show yet.
             ErrorCode::KafkaStorageError => {
-                why_missing(&state.images.coming(), local, topic, index)
+                why_missing(&state.metadata_cache.coming(), local, topic, index)
             }
             code => code,
         }

@@ -2,7 +2,7 @@
 //!
 //! Answered from the image. A topic that does not exist may be created on the way, in the background:
 //! the answer says "unknown" and the client asks again. Where the leader's process seems to have died a
-//! moment ago, the answer waits for the controller's word (see [`crate::recently_lost`]).
+//! moment ago, the answer waits for the controller's word (see [`crate::metadata_cache::recently_lost`]).
 
 mod encoded;
 
@@ -23,9 +23,9 @@ use types::{ErrorCode, NodeId, TopicId, Uuid};
 
 use super::view::{View, is_internal, missing, name_problem, numbers, operations};
 use super::{Ctx, Responder, auto_create};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
+use crate::metadata_cache::topic_listings::{Form, OfImage};
 use crate::state::BrokerState;
-use crate::topic_listings::{Form, OfImage};
 use encoded::{Entry, Response};
 
 /// A response with more partitions is made on another thread: each takes up to a microsecond.
@@ -41,7 +41,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
         listener: Arc::clone(&ctx.connection.listener),
         version,
         turn: turn(ctx),
-        asker: Asker::of(ctx.connection),
+        identity: ClientIdentity::of(ctx.connection),
     };
     let (state, responder) = (ctx.state, ctx.responder());
     if asked.creates_topics(state) {
@@ -59,7 +59,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
         if waits {
             let leaders = |image: &MetadataImage| asked.leaders(image);
             let lost = &state.recently_lost;
-            lost.wait_for_leaders(&state.images, &*state.clock, asked_at, leaders)
+            lost.wait_for_leaders(&state.metadata_cache, &*state.clock, asked_at, leaders)
                 .await;
         }
         if is_small {
@@ -80,7 +80,7 @@ struct Asked {
     listener: Arc<str>,
     version: i16,
     turn: usize,
-    asker: Asker,
+    identity: ClientIdentity,
 }
 
 impl Asked {
@@ -110,7 +110,7 @@ impl Asked {
         View {
             image,
             listener: &self.listener,
-            guard: self.asker.guard(state, image),
+            guard: self.identity.guard(state, image),
         }
     }
 

@@ -58,7 +58,7 @@ use protocol::{ApiKey, Request};
 use security::quota::Kind;
 use tracing::debug;
 
-use crate::metered::Metered;
+use crate::quota::RequestQuota;
 use crate::state::BrokerState;
 pub use controller_listener::ControllerApis;
 pub(crate) use ctx::{Ctx, Responder};
@@ -199,9 +199,9 @@ impl Service for KafkaService {
         let mut reader = Reader::new(frame);
         match frame::decode_request_header(&mut reader) {
             Ok(header) => {
-                let requests = &self.state.measured.requests;
+                let requests = &self.state.metrics.requests;
                 let timed = requests.begin(header.api_key, header.api_version);
-                let metered = Metered::begin(&self.state, connection, &header);
+                let metered = RequestQuota::begin(&self.state, connection, &header);
                 if let (ApiKey::Produce, Some(metered)) = (header.api_key, &metered) {
                     metered.count(Kind::Produce, bytes);
                 }

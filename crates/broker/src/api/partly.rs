@@ -9,7 +9,7 @@ use security::acl::Guard;
 
 use super::Ctx;
 use super::forward::{ask, on_behalf};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 
 /// Such a request.
 pub(super) trait Partly: Request {
@@ -53,7 +53,7 @@ pub(super) fn hand_on_later<R: Partly>(
 where
     R::Response: Send,
 {
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let (version, responder) = (ctx.version(), ctx.responder());
     Reply::Later(Box::pin(async move {
         let (forward, refused) = checked.await?;
@@ -62,7 +62,7 @@ where
             return responder.encode_body(body);
         }
         let mut response = frame::decode_body::<R::Response>(body, version).ok()?;
-        R::hide(&mut response, asker.guard(&state, &state.image()));
+        R::hide(&mut response, identity.guard(&state, &state.image()));
         R::add(&mut response, refused);
         responder.encode(&response)
     }))

@@ -94,7 +94,7 @@ fn append(
             && tickets.is_none()
             && tickets::are_needed(&request),
         now_ms: ctx.state.clock.wall_ms(),
-        hints: Hints::new(&ctx.state.images, &image, &ctx.connection.listener),
+        hints: Hints::new(&ctx.state.metadata_cache, &image, &ctx.connection.listener),
         unfinished: Vec::new(),
         has_failed: false,
     };
@@ -196,12 +196,12 @@ impl Produce<'_> {
                 .map_err(|why| failure::of_unvalidated(&partition, why))?;
         }
         let is_zstd_allowed = self.ctx.version() >= FIRST_VERSION_WITH_ZSTD;
-        let ticket = self.tickets.map(|it| it.of(&partition)).transpose();
-        let ticket = ticket.map_err(|why| failure::of_unadmitted(why, self.ctx.version()))?;
+        let guard = self.tickets.map(|it| it.of(&partition)).transpose();
+        let guard = guard.map_err(|why| failure::of_unadmitted(why, self.ctx.version()))?;
         let needs_all = self.acks == -1;
         let appended = match self.recompressed.remove(&place) {
-            Some(validated) => partition.append_validated(ticket, validated, needs_all),
-            None => partition.append(ticket, &records, needs_all, is_zstd_allowed, self.now_ms),
+            Some(validated) => partition.append_validated(guard, validated, needs_all),
+            None => partition.append(guard, &records, needs_all, is_zstd_allowed, self.now_ms),
         };
         partition.traffic().on_produce();
         let failure = match appended {

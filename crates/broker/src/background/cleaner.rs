@@ -20,8 +20,8 @@ use storage::compact::{CleanOptions, CleanReport, Pace, Stopped};
 use tracing::{debug, info, warn};
 
 use super::housekeeping::high_watermark;
-use super::pacer::Pacer;
-use super::threads::{OnFailure, Threads};
+use crate::executor::pacer::Pacer;
+use crate::executor::threads::{OnFailure, Threads};
 use crate::state::BrokerState;
 
 /// More threads than this clean no faster.

@@ -21,7 +21,7 @@ use std::thread::JoinHandle;
 use replication::PartitionKey;
 use tracing::warn;
 
-use super::threads::{OnFailure, Threads};
+use crate::executor::threads::{OnFailure, Threads};
 use crate::partition::sync_queue::{SyncQueue, Work};
 use crate::partition::{Partition, Synced};
 use crate::state::BrokerState;

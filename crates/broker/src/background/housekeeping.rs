@@ -12,10 +12,10 @@ use storage::{DirStatus, Intervals};
 use tracing::error;
 use types::{DirectoryId, Offset, TopicPartition};
 
-use super::threads::{OnFailure, StopSignal, Threads};
+use crate::broker_metrics::Sampler;
 use crate::error::BrokerError;
+use crate::executor::threads::{OnFailure, StopSignal, Threads};
 use crate::lifecycle::heartbeat::Pulse;
-use crate::measuring::Sampler;
 use crate::state::BrokerState;
 
 /// How often the logs are looked after.
@@ -106,7 +106,7 @@ fn keep_house(
         if state.disk_space.is_full() {
             state.disk_space.look(&state.log_dirs.spaces());
         }
-        state.tend_troubled();
+        state.retry_failed_partitions();
         state.sync_queues.try_again();
         sampler.on_second(state);
     }
@@ -126,7 +126,7 @@ pub(crate) fn keep_directory(
     for name in &report.offline_logs {
         let partition = state.partitions.get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {
-            state.troubled.add(partition.key());
+            state.failed_partitions.add(partition.key());
         }
     }
     for name in &report.damaged_logs {

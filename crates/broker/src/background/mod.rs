@@ -1,30 +1,9 @@
-//! The broker's work beside its requests: the timer, and threads that may wait for a disk.
-//!
-//! ```text
-//!  threads        how many                               work
-//!  workers        up to 4 per directory, when needed     reads for followers, loading of coordinators
-//!  readers        the same                               reads and searches that clients wait for
-//!  lister         1, started when needed                 `Metadata` responses with thousands of partitions
-//!  registry       1, started when needed                 calls of the schema registry, on the leader of `_schemas`
-//!  validator      up to 2, when needed                   large batches of topics with schema validation
-//!  validator-slow 1, started when needed                 batches that take long to validate
-//!  compressor     up to 8, when needed                   produced batches of topics with a custom compression level
-//!  telemetry      1, started when needed                 reading the metrics that clients push
-//!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
-//!  cleaner        log.cleaner.threads                    compaction
-//!  housekeeping   one per directory, and one more        flushes, retention, checkpoints, failed disks
-//! ```
-//!
-//! Each kind of work has threads of its own. A disk that hangs keeps its threads, perhaps for good, and compaction
-//! takes minutes; neither may hold up the rest.
+//! The threads that maintain the logs while the broker runs: the log cleaner, the flusher and housekeeping.
+//! [`crate::executor`] lists all threads of the broker.
 
 pub(crate) mod cleaner;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
-mod pacer;
-pub(crate) mod threads;
-pub(crate) mod timers;
-pub(crate) mod workers;
 
 use std::io;
 use std::sync::Arc;
@@ -33,8 +12,8 @@ use std::thread::JoinHandle;
 use self::cleaner::Cleaner;
 use self::flusher::Flusher;
 use self::housekeeping::Housekeeping;
-use self::threads::OnFailure;
 use crate::error::BrokerError;
+use crate::executor::threads::OnFailure;
 use crate::lifecycle::heartbeat::Pulse;
 use crate::state::BrokerState;
 
@@ -65,7 +44,7 @@ impl Background {
         })
     }
 
-    /// Has the threads end soon. Returns them, to be waited for with [`threads::join`].
+    /// Has the threads end soon. Returns them, to be waited for with [`join`](crate::executor::threads::join).
     pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
         let mut threads = self.cleaner.stop();
         threads.extend(self.housekeeping.stop());

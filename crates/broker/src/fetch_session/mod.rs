@@ -19,6 +19,7 @@
 
 mod cache;
 mod interest;
+pub(crate) mod response_budget;
 mod session;
 
 pub(crate) use cache::{Limits, Plan, SessionCache};

@@ -37,7 +37,7 @@ pub(crate) async fn follow(
     counts: watch::Sender<ConnectionCounts>,
     stop: CancellationToken,
 ) {
-    let mut images = state.images.offsets();
+    let mut metadata_cache = state.metadata_cache.offsets();
     let mut known = None;
     // A name server that was away may be back.
     let mut again_at: Option<Instant> = None;
@@ -51,7 +51,7 @@ pub(crate) async fn follow(
                 again_at = (!are_all_known).then(|| Instant::now() + LOOK_UP_EVERY);
                 known = Some(next);
             }
-            let changed = images.changed();
+            let changed = metadata_cache.changed();
             let is_over = match again_at {
                 None => changed.await.is_err(),
                 Some(at) => matches!(timeout_at(at, changed).await, Ok(Err(_))),
@@ -78,7 +78,7 @@ fn wanted(state: &BrokerState, listener: &str) -> Wanted {
     let is_for_brokers = listeners.inter_broker_name == listener && listeners.broker.len() > 1;
     let config =
         state.with_broker_layers(&image, |layers| effective(layers, listener, is_for_brokers));
-    let rates = rates(&image, config.max_per_second, state.usage.saved_seconds());
+    let rates = rates(&image, config.max_per_second, state.quotas.saved_seconds());
     Wanted { config, rates }
 }
 

@@ -147,13 +147,13 @@ pub(crate) async fn run(
     let deadline = state.config.sessions.broker_session_timeout / 3;
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
     let mut hashed_offset = -1;
-    let mut images = state.images.offsets();
+    let mut metadata_cache = state.metadata_cache.offsets();
     loop {
         if hash_due <= Instant::now() && hashed_offset != state.image().offset() {
             (hash_due, hashed_offset) = (Instant::now() + HASH_INTERVAL, state.image().offset());
             hash_image(&state, &pulse);
         }
-        images.mark_unchanged();
+        metadata_cache.mark_unchanged();
         let status = pulse.state(&state);
         let began = Instant::now();
         if status.want_fence {
@@ -185,15 +185,15 @@ pub(crate) async fn run(
             () = pulse.heartbeat_sign.give() => {}
             () = state.disk_space.changed() => {}
             () = session.broken() => {}
-            () = newer_metadata(&mut images, began) => {}
+            () = newer_metadata(&mut metadata_cache, began) => {}
             () = sleep(pulse.interval(&state)) => {}
         }
     }
 }
 
 /// Waits for an image that the controller does not know of, and not before it is time for it.
-async fn newer_metadata(images: &mut watch::Receiver<MetadataOffset>, last: Instant) {
-    if images.changed().await.is_err() {
+async fn newer_metadata(metadata_cache: &mut watch::Receiver<MetadataOffset>, last: Instant) {
+    if metadata_cache.changed().await.is_err() {
         std::future::pending::<()>().await;
     }
     sleep_until(last + METADATA_INTERVAL).await;
@@ -252,16 +252,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn newer_metadata_are_told_soon_after_the_last_heartbeat_and_old_ones_not_at_all() {
-        let (offset, mut images) = watch::channel(1);
+        let (offset, mut metadata_cache) = watch::channel(1);
         let last = Instant::now();
         offset.send_replace(2);
-        newer_metadata(&mut images, last).await;
+        newer_metadata(&mut metadata_cache, last).await;
         assert_eq!(last.elapsed(), METADATA_INTERVAL);
-        let silence = timeout(HASH_INTERVAL, newer_metadata(&mut images, last)).await;
+        let silence = timeout(HASH_INTERVAL, newer_metadata(&mut metadata_cache, last)).await;
         assert!(silence.is_err());
         offset.send_replace(3);
         let due = Instant::now();
-        newer_metadata(&mut images, last).await;
+        newer_metadata(&mut metadata_cache, last).await;
         assert_eq!(
             due.elapsed(),
             Duration::ZERO,

@@ -13,12 +13,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api::KafkaService;
 use crate::error::BrokerError;
-use crate::inter_broker::InterBroker;
+use crate::lifecycle::inter_broker::InterBroker;
 use crate::state::BrokerState;
 
-use super::dynamic_security::ListenerSecurity;
-use super::{certificates, connections, logins};
-use crate::background::workers::run_blocking;
+use super::connections;
+use crate::access::dynamic_security::ListenerSecurity;
+use crate::access::{certificates, logins};
+use crate::executor::workers::run_blocking;
 
 /// How long requests in flight may take once the broker stops.
 const DRAIN: Duration = Duration::from_secs(3);
@@ -111,7 +112,7 @@ pub(crate) fn serve_all(
         let mut server = Server::new(one.name, limits(&state.config), Arc::clone(service))
             .with_connection_counts(counts)
             .with_preface(Arc::new(preface));
-        state.measured.listeners.add(&name, server.counters());
+        state.metrics.listeners.add(&name, server.counters());
         if let Some(logins) = state.config.logins.get(&name) {
             let plain_users = Arc::clone(&one.security.plain_users);
             server = server.with_gate(logins::gate(state, &name, logins, plain_users));
@@ -125,7 +126,7 @@ pub(crate) fn serve_all(
         if let Some(tls) = tls {
             let shown = Arc::clone(&tls);
             let expiry_ms = move || Some(shown.validity_ms()?.1);
-            state.measured.registry.add_certificate(&name, expiry_ms);
+            state.metrics.registry.add_certificate(&name, expiry_ms);
             tasks.spawn(certificates::follow(Arc::clone(&tls), name, stop.clone()));
             server = server.with_tls(tls);
         }

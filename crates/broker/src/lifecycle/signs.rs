@@ -9,11 +9,11 @@ use registry::Call;
 use security::Principal;
 use tokio::sync::Notify;
 
-use super::dynamic_security;
 use super::heartbeat::Pulse;
-use super::stage::Stage;
-use crate::access::Asker;
+use crate::access::ClientIdentity;
+use crate::access::dynamic_security;
 use crate::schema_registry;
+use crate::stage::Stage;
 use crate::state::BrokerState;
 
 /// The sign of one loop.
@@ -85,7 +85,7 @@ impl Signs {
     /// # Cancel safety
     /// A change may still be made after the future is dropped.
     pub async fn ask_registry(&self, principal: Principal, host: IpAddr, call: Call) -> Bytes {
-        schema_registry::for_user(&self.state, Asker::new(principal, host), call).await
+        schema_registry::for_user(&self.state, ClientIdentity::new(principal, host), call).await
     }
 
     /// Waits until the loop has turned that tells the controllers of this broker. It waits for no disk, and for no

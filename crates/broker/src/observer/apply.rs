@@ -48,7 +48,7 @@ impl BrokerState {
         let (renewed, removed): (Vec<_>, Vec<_>) =
             removed.partition(|(_, topic)| image.topic(&topic.name).is_some());
         let mut touched = ChangedPartitions::default();
-        self.images.announce(Arc::clone(&image));
+        self.metadata_cache.announce(Arc::clone(&image));
         for (topic_id, topic) in renewed {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
@@ -72,7 +72,7 @@ impl BrokerState {
         touched.tell(&self.replication.peers);
         self.log_dirs.finish_few_deletions();
         // Last, because it walks the whole delta, and a failover waits for the rest.
-        let leaderships = &self.measured.leaderships;
+        let leaderships = &self.metrics.leaderships;
         leaderships.on_image(self.node_id(), (&before, &self.image()), delta);
     }
 
@@ -197,7 +197,7 @@ impl BrokerState {
                 "its folder is gone with its records, so this replica waits for another one to lead; if none does, put \
                  the folder back, or stop this broker and let `kcli partition elect-unclean` choose another one"
             );
-            self.troubled.add((topic.id(), index));
+            self.failed_partitions.add((topic.id(), index));
             return None;
         }
         let directory = registration.directory_of(local);
@@ -219,7 +219,7 @@ impl BrokerState {
             .inspect_err(|error| {
                 error!(partition = %topic_partition, %error, "cannot open the log");
                 if !error.is_offline() {
-                    self.troubled.add((topic.id(), index));
+                    self.failed_partitions.add((topic.id(), index));
                 }
             })
             .ok()?;
@@ -237,7 +237,7 @@ impl BrokerState {
                 disk_space: Arc::clone(&self.disk_space),
                 sync_queue,
                 isr_watch: Arc::clone(&self.replication.isr.watch),
-                troubled: Arc::clone(&self.troubled),
+                failed_partitions: Arc::clone(&self.failed_partitions),
                 traffic: self.partitions.traffic_of(topic.name(), topic.id()),
                 events: Arc::clone(&self.events),
             },

@@ -24,7 +24,7 @@ impl BrokerState {
             );
             self.events
                 .tell(local_events::missing(partition.topic_partition(), missing));
-            self.troubled.add(partition.key());
+            self.failed_partitions.add(partition.key());
         }
     }
 
@@ -39,7 +39,7 @@ impl BrokerState {
             // Consumers skip what is missing, so another leader is asked for at once. If all workers are busy, the next
             // round of housekeeping does it.
             let state = Arc::clone(self);
-            drop(self.workers.run(move || state.tend_troubled()));
+            drop(self.workers.run(move || state.retry_failed_partitions()));
         }
         is_certain
     }

@@ -12,7 +12,7 @@ mod apply;
 mod guard;
 pub(crate) mod load;
 mod missing;
-mod tend;
+mod retry_failed;
 mod unclaimed;
 
 use std::sync::Arc;
@@ -22,8 +22,8 @@ use rpc::client::{MetadataTail, TailEvent};
 use tokio_util::sync::CancellationToken;
 use types::BrokerEpoch;
 
-use crate::background::workers::run_blocking;
 use crate::error::BrokerError;
+use crate::executor::workers::run_blocking;
 use crate::lifecycle::heartbeat::Pulse;
 use crate::state::BrokerState;
 

@@ -1,4 +1,4 @@
-//! What becomes of the logs that were kept open because no replica was known to be complete: see [`crate::unclaimed`].
+//! What becomes of the logs that were kept open because no replica was known to be complete: see [`crate::partition::unclaimed`].
 
 use replication::PartitionKey;
 use tracing::{error, warn};

@@ -85,7 +85,7 @@ impl Partition {
                 self.shared.disk_space.on_failed_write(error);
                 let former = state.replica.cannot_lead(registration.leader_epoch);
                 state.on_left(&former);
-                self.shared.troubled.add(self.key());
+                self.shared.failed_partitions.add(self.key());
             })?,
         };
         nodes.extend(registration.replicas.iter().copied());

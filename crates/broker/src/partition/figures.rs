@@ -8,7 +8,7 @@ use storage::LogReader;
 use types::{NodeId, Offset, TimestampMs};
 
 use super::Partition;
-use crate::measured::traffic::Traffic;
+use crate::partition::traffic::Traffic;
 
 /// An append holds a lock for microseconds, but its thread may lose the processor meanwhile.
 const LOCK_WAIT_MAX: Duration = Duration::from_millis(200);

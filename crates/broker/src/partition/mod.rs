@@ -20,13 +20,16 @@
 
 mod assign;
 mod delete;
+pub(crate) mod disk_space;
 mod disk_work;
+pub(crate) mod failed_partitions;
 mod fetch;
 mod figures;
 mod flush;
 mod follower;
 mod health;
 mod leader;
+pub(crate) mod map;
 mod produce;
 mod scan;
 mod settings;
@@ -34,7 +37,9 @@ mod stable;
 mod streams;
 pub(crate) mod sync_queue;
 mod tail;
+pub(crate) mod traffic;
 mod transaction;
+pub(crate) mod unclaimed;
 mod waits;
 
 use std::fmt;
@@ -63,12 +68,12 @@ pub(crate) use produce::{AppendFailure, Appended, Commit, MayNot};
 pub(crate) use settings::{DECOMPRESSED_BYTES_MAX, OfBroker, TopicSettings};
 pub(crate) use streams::{AckRoute, Connection, LateAcks, Wakeup};
 pub(crate) use tail::TailBudget;
-pub(crate) use transaction::{Question, Ticket};
+pub(crate) use transaction::{UnverifiedPartition, VerificationGuard};
 pub(crate) use waits::{AckOutcome, DeletionWait, FetchWait, HighWatermarkListener, PendingAcks};
 
-use crate::disk_space::DiskSpace;
-use crate::measured::traffic::Traffic;
-use crate::troubled::Troubled;
+use crate::partition::disk_space::DiskSpace;
+use crate::partition::failed_partitions::FailedPartitions;
+use crate::partition::traffic::Traffic;
 use sync_queue::SyncQueue;
 
 /// A partition of which this broker holds a replica. Shared by all connections.
@@ -91,7 +96,7 @@ pub(crate) struct Shared {
     /// Where leaders are noted that do not rest.
     pub(crate) isr_watch: Arc<IsrWatch>,
     /// Where a partition is noted that cannot begin to lead: see [`Partition::is_waiting_to_lead`].
-    pub(crate) troubled: Arc<Troubled>,
+    pub(crate) failed_partitions: Arc<FailedPartitions>,
     /// Where the partitions of the same topic count their records.
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) events: Arc<events::Recorder>,

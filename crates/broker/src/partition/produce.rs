@@ -18,7 +18,7 @@ use types::{LeaderEpoch, Offset, TimestampMs};
 
 use super::fetch::Denied;
 use super::tail::Kept;
-use super::transaction::Ticket;
+use super::transaction::VerificationGuard;
 use super::waits::{AckOutcome, AckQueue, AckWait, HighWatermarkListener, PendingAcks};
 use super::{Partition, State, Wakes};
 
@@ -80,7 +80,7 @@ impl Partition {
     /// See [`AppendFailure`]; nothing was appended.
     pub(crate) fn append(
         &self,
-        ticket: Option<Ticket>,
+        guard: Option<VerificationGuard>,
         records: &Bytes,
         needs_all: bool,
         is_zstd_allowed: bool,
@@ -90,7 +90,7 @@ impl Partition {
         // This thread serves other clients too, and a follower gets here before it rejects the batch. Custom levels are
         // for the compressor threads.
         rules.compression_levels = CompressionLevels::DEFAULT;
-        self.append_validated(ticket, validate_for_append(records, &rules), needs_all)
+        self.append_validated(guard, validate_for_append(records, &rules), needs_all)
     }
 
     /// As [`Partition::append`], with the result of a validation that has run elsewhere.
@@ -99,19 +99,19 @@ impl Partition {
     /// See [`AppendFailure`]; nothing was appended.
     pub(crate) fn append_validated(
         &self,
-        ticket: Option<Ticket>,
+        guard: Option<VerificationGuard>,
         validated: Result<Validated, Invalid>,
         needs_all: bool,
     ) -> Result<Appended, AppendFailure> {
         let validated =
             validated.map_err(|invalid| self.refuse(needs_all, AppendFailure::Invalid(invalid)))?;
-        let ticket = match (validated.batch.header.is_transactional(), ticket) {
-            (false, _) => Ticket::UNASKED,
-            (true, Some(ticket)) => ticket,
+        let guard = match (validated.batch.header.is_transactional(), guard) {
+            (false, _) => VerificationGuard::UNASKED,
+            (true, Some(guard)) => guard,
             (true, None) => return Err(self.refuse(needs_all, AppendFailure::Transactional)),
         };
-        let batch = ValidatedBatch::from(validated).with_origin(Origin::Producer(ticket.admission));
-        self.append_batch(&batch, needs_all, ticket.led_since)
+        let batch = ValidatedBatch::from(validated).with_origin(Origin::Producer(guard.admission));
+        self.append_batch(&batch, needs_all, guard.led_since)
     }
 
     /// The error for a batch that failed validation. A broker that does not lead the partition may have judged by old
@@ -206,7 +206,7 @@ impl Partition {
         if error.is_disk_full() {
             return false;
         }
-        self.shared.troubled.add(self.key());
+        self.shared.failed_partitions.add(self.key());
         true
     }
 

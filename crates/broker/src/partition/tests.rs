@@ -319,7 +319,7 @@ fn on_disk(node_id: NodeId, disk: &FaultDisk, config: TopicConfig) -> Partition 
         disk_space: Arc::default(),
         sync_queue: SyncQueue::new(Arc::new(ManualClock::at(NOW_MS))),
         isr_watch: Arc::default(),
-        troubled: Arc::default(),
+        failed_partitions: Arc::default(),
         traffic: Arc::default(),
         events: Arc::default(),
     };

@@ -1,7 +1,7 @@
 //! Transactions at the leader: who has to be admitted by the coordinator first, and markers.
 //!
 //! ```text
-//!  first records ─► Question: where the log ends now ─► coordinator says yes ─► Ticket ─► append
+//!  first records ─► UnverifiedPartition: where the log ends now ─► coordinator says yes ─► VerificationGuard ─► append
 //! ```
 //!
 //! The log refuses the ticket if a marker has ended the transaction meanwhile: records behind it would begin one that no
@@ -16,18 +16,18 @@ use super::produce::{AppendFailure, Appended};
 
 /// The partition as it was before the coordinator was asked about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
+pub(crate) struct UnverifiedPartition {
     led_since: LeaderEpoch,
     log_end_offset: Offset,
     /// Of the producer's last marker here. An older coordinator may think that this transaction is still open.
     pub(crate) coordinator_epoch: LeaderEpoch,
 }
 
-impl Question {
+impl UnverifiedPartition {
     /// The coordinator has said that the partition is in the producer's transaction.
-    pub(crate) const fn confirmed(self, bumps_epoch: bool) -> Ticket {
+    pub(crate) const fn confirmed(self, bumps_epoch: bool) -> VerificationGuard {
         let asked_at = self.log_end_offset;
-        Ticket {
+        VerificationGuard {
             admission: Admission::Verified {
                 asked_at,
                 bumps_epoch,
@@ -39,13 +39,13 @@ impl Question {
 
 /// Why a batch may begin a transaction in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Ticket {
+pub(crate) struct VerificationGuard {
     pub(super) admission: Admission,
     /// It holds only while this broker has led since then. `NONE`: whenever.
     pub(super) led_since: LeaderEpoch,
 }
 
-impl Ticket {
+impl VerificationGuard {
     /// Good for a transaction that is open in the partition already.
     pub(crate) const UNASKED: Self = Self {
         admission: Admission::Unasked,
@@ -70,17 +70,24 @@ impl Partition {
     /// # Errors
     /// The ticket, if the append can decide alone: the transaction is open here, the producer is fenced, or this broker
     /// does not lead.
-    pub(crate) fn question(&self, producer: ProducerIdAndEpoch) -> Result<Question, Ticket> {
+    pub(crate) fn question(
+        &self,
+        producer: ProducerIdAndEpoch,
+    ) -> Result<UnverifiedPartition, VerificationGuard> {
         let state = self.state.lock();
-        let led_since = state.replica.leading().ok_or(Ticket::NOT_LED)?.since();
+        let led_since = state
+            .replica
+            .leading()
+            .ok_or(VerificationGuard::NOT_LED)?
+            .since();
         let log = self.log.lock();
         let Standing::Outside { coordinator_epoch } = log.standing(producer) else {
-            return Err(Ticket {
+            return Err(VerificationGuard {
                 led_since,
-                ..Ticket::UNASKED
+                ..VerificationGuard::UNASKED
             });
         };
-        Ok(Question {
+        Ok(UnverifiedPartition {
             led_since,
             log_end_offset: log.log_end_offset(),
             coordinator_epoch: LeaderEpoch(coordinator_epoch),
@@ -107,12 +114,12 @@ impl Partition {
         &self,
         batch: Batch,
         led_since: LeaderEpoch,
-        ticket: Ticket,
+        guard: VerificationGuard,
     ) -> Result<Appended, AppendFailure> {
-        if ticket.led_since.is_known() && ticket.led_since != led_since {
+        if guard.led_since.is_known() && guard.led_since != led_since {
             return Err(AppendFailure::NotLeader);
         }
-        self.append_from(Origin::Groups(ticket.admission), batch, led_since)
+        self.append_from(Origin::Groups(guard.admission), batch, led_since)
     }
 
     /// As [`Partition::append_own`], for the marker that ends a transaction. `led_since` may be `NONE`.

@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use types::Offset;
 
-use crate::background::timers::Expire;
+use crate::executor::timers::Expire;
 
 /// How one partition's wait ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

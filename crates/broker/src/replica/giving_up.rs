@@ -1,5 +1,5 @@
 //! Asks for another leader where this broker is to lead and cannot, although its disk works: see
-//! [`crate::troubled`].
+//! [`crate::partition::failed_partitions`].
 
 use std::sync::Arc;
 

@@ -9,7 +9,7 @@ use replication::{IsrWatch, PartitionKey};
 use tokio::sync::Notify;
 
 use crate::partition::Partition;
-use crate::partitions::Partitions;
+use crate::partition::map::Partitions;
 
 /// A twelfth of the partitions that rest is looked at every tenth turn, all of them within a minute: should a reason to wake
 /// one have been forgotten, this finds it.

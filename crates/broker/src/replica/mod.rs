@@ -19,6 +19,7 @@ mod isr_queue;
 mod lazy_timer;
 mod peers;
 mod receiver;
+pub(crate) mod recovery;
 mod replication;
 mod sender;
 mod tell_logs;

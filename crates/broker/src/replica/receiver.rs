@@ -28,8 +28,8 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
-use crate::background::workers::run_blocking;
 use crate::error::BrokerError;
+use crate::executor::workers::run_blocking;
 use crate::partition::{FollowFailure, LateAcks, Partition};
 use crate::replica::lazy_timer::LazyTimer;
 use crate::state::BrokerState;
@@ -140,7 +140,7 @@ struct FromLeader {
 
 impl FromLeader {
     async fn run(&mut self, acks: AckSender, mut frames: FrameReceiver) -> Ended {
-        let mut images = self.followed.state().images.offsets();
+        let mut metadata_cache = self.followed.state().metadata_cache.offsets();
         let late_acks = Arc::clone(&self.late_acks);
         let mut timer = LazyTimer::new();
         loop {
@@ -150,7 +150,7 @@ impl FromLeader {
                     return broken.into();
                 },
                 () = late_acks.arrived() => self.acknowledge_late(),
-                Ok(()) = images.changed(), if parked_until.is_some() => self.try_parked().await,
+                Ok(()) = metadata_cache.changed(), if parked_until.is_some() => self.try_parked().await,
                 () = timer.fires_by(parked_until) => self.receiver.give_up_parked(self.began.elapsed()),
             }
             while let Some((items, consumed_bytes)) = self.receiver.take_answer() {
@@ -259,15 +259,15 @@ impl FromLeader {
         let node = state.node_id();
         // Checked after each pause, since a cancelled reassignment takes the replica away.
         let is_out_of_sync = || {
-            let image = state.images.newest();
+            let image = state.metadata_cache.newest();
             let topic = image.topic(&partition.topic);
             let registration = topic.and_then(|topic| topic.partition(partition.partition));
             registration
                 .is_some_and(|state| state.replicas.contains(&node) && !state.isr.contains(&node))
         };
         while is_out_of_sync() {
-            let Some(pause) = throttle.pause(&state.images, node, partition) else {
-                return throttle.spend(&state.images, node, partition, bytes);
+            let Some(pause) = throttle.pause(&state.metadata_cache, node, partition) else {
+                return throttle.spend(&state.metadata_cache, node, partition, bytes);
             };
             sleep(pause).await;
         }

@@ -15,7 +15,7 @@ use super::conversation::{Conversation, Ended};
 use super::peers::Peer;
 use crate::error::BrokerError;
 use crate::partition::Connection;
-use crate::peer_address::address_of;
+use crate::peers::address_of;
 use crate::state::BrokerState;
 
 /// Between two attempts to connect.

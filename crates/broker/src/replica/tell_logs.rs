@@ -12,8 +12,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 use types::{PartitionIndex, TopicPartition};
 
-use crate::background::workers::run_blocking;
 use crate::error::BrokerError;
+use crate::executor::workers::run_blocking;
 use crate::state::BrokerState;
 
 /// How long a request may look for a controller.
@@ -32,15 +32,15 @@ pub(crate) async fn tell_logs(
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let reporting = async {
-        let mut images = state.images.offsets();
+        let mut metadata_cache = state.metadata_cache.offsets();
         loop {
-            images.mark_unchanged();
+            metadata_cache.mark_unchanged();
             let has_reported = report(&state).await;
             sleep(PAUSE).await;
             if has_reported {
-                drop(timeout(REPEAT_INTERVAL, images.changed()).await);
+                drop(timeout(REPEAT_INTERVAL, metadata_cache.changed()).await);
             } else {
-                drop(images.changed().await);
+                drop(metadata_cache.changed().await);
             }
         }
     };
@@ -108,7 +108,7 @@ fn position(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> O
     let log = log_dirs.log(&name);
     let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
         let key = (topic.id(), index);
-        let may_exist = state.troubled.has(key)
+        let may_exist = state.failed_partitions.has(key)
             || state.unclaimed.has(key)
             || log_dirs.status().iter().any(|dir| dir.offline.is_some());
         return (!may_exist).then(LogPosition::default);

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::{NodeId, TopicPartition};
 
-use crate::images::Images;
+use crate::metadata_cache::MetadataCache;
 
 /// The longest pause at once: the rate may change meanwhile.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -51,13 +51,13 @@ impl Throttle {
     /// How long the partition has to wait; `None` if it may go on.
     pub(super) fn pause(
         &self,
-        images: &Images,
+        metadata_cache: &MetadataCache,
         node: NodeId,
         partition: &TopicPartition,
     ) -> Option<Duration> {
         // Without a debt there is nothing to look up.
         let debt = (*self.debt.lock())?;
-        let rate = self.rate(images, node, partition)?;
+        let rate = self.rate(metadata_cache, node, partition)?;
         let paid = debt.since.elapsed();
         let due = time_for(debt.bytes, rate);
         due.checked_sub(paid)
@@ -68,12 +68,12 @@ impl Throttle {
     /// So much of a partition was moved.
     pub(super) fn spend(
         &self,
-        images: &Images,
+        metadata_cache: &MetadataCache,
         node: NodeId,
         partition: &TopicPartition,
         bytes: usize,
     ) {
-        let Some(rate) = self.rate(images, node, partition) else {
+        let Some(rate) = self.rate(metadata_cache, node, partition) else {
             return;
         };
         let now = Instant::now();
@@ -91,11 +91,11 @@ impl Throttle {
     /// Bytes per second, if the replica on `node` is throttled at all.
     pub(super) fn rate(
         &self,
-        images: &Images,
+        metadata_cache: &MetadataCache,
         node: NodeId,
         partition: &TopicPartition,
     ) -> Option<u64> {
-        let image = images.newest();
+        let image = metadata_cache.newest();
         let replicas = image.config(ResourceKind::Topic, &partition.topic, self.replicas_key)?;
         if !names(replicas, partition.partition, node) {
             return None;

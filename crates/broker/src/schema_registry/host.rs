@@ -11,8 +11,8 @@ use tokio::sync::Semaphore;
 use tracing::debug;
 use types::{LeaderEpoch, Offset};
 
-use crate::background::workers::Workers;
-use crate::hosting::LoadError;
+use crate::coordinators::runtime::LoadError;
+use crate::executor::workers::Workers;
 use crate::partition::{DECOMPRESSED_BYTES_MAX, Partition};
 
 /// Calls that may wait for the thread.

@@ -15,8 +15,8 @@ use types::LeaderEpoch;
 use super::host::Loaded;
 use super::question::{Question, Unanswered, encode, refusal};
 use super::topic;
-use crate::access::Asker;
-use crate::hosting::{LoadError, batch_of};
+use crate::access::ClientIdentity;
+use crate::coordinators::runtime::{LoadError, batch_of};
 use crate::partition::{AckOutcome, Appended, Commit, MayNot, Partition, PendingAcks};
 use crate::state::BrokerState;
 
@@ -97,18 +97,19 @@ fn decide(
         }
     };
     let led_since = loaded.led_since;
-    let is_sure = loaded.is_complete() && state.lease.is_valid(&*state.clock, &state.images);
+    let is_sure =
+        loaded.is_complete() && state.lease.is_valid(&*state.clock, &state.metadata_cache);
     if !is_sure && is_patient {
         return Err(Unanswered::NotNow);
     }
     let image = Arc::clone(&state.image());
-    let asker = question.user.as_ref().map(|(principal, host)| {
-        Asker::new(
+    let identity = question.user.as_ref().map(|(principal, host)| {
+        ClientIdentity::new(
             Principal::parse(principal).unwrap_or_else(Principal::anonymous),
             *host,
         )
     });
-    let guard = asker
+    let guard = identity
         .as_ref()
         .map_or(Guard::OPEN, |it| it.guard(state, &image));
     let Decision {

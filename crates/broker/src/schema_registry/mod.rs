@@ -13,6 +13,7 @@ mod lead;
 mod question;
 mod route;
 mod topic;
+pub(crate) mod validation;
 
 pub(crate) use host::SchemaHost;
 pub(crate) use route::{API_KEY, for_broker, for_user, for_validation};

@@ -12,7 +12,7 @@ use types::NodeId;
 
 use super::question::{Question, Unanswered, refusal};
 use super::{lead, topic};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::state::BrokerState;
 
 /// Between brokers. It is in no table of Kafka's keys.
@@ -24,11 +24,15 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// The reply to a user, in JSON. The first call creates the topic.
-pub(crate) async fn for_user(state: &Arc<BrokerState>, asker: Asker, call: Call) -> Bytes {
+pub(crate) async fn for_user(
+    state: &Arc<BrokerState>,
+    identity: ClientIdentity,
+    call: Call,
+) -> Bytes {
     if !RaudalVersion::of(&state.image()).has_schemas() {
         return refusal(50001, SCHEMAS_NEED);
     }
-    let (principal, host) = asker.named();
+    let (principal, host) = identity.named();
     let user = Some((principal.to_string(), host));
     let reply = ask(state, Question { user, call }, USER_WAITS).await;
     let late = format_args!("{TOPIC} has no leader that answers; a change may still take effect");
@@ -107,8 +111,8 @@ async fn hand_on(
     let call = state.peers.call_raw(state.broker_epoch(), node, request);
     // A broker that hangs does not close its connections.
     let replaced = async {
-        let mut images = state.images.offsets();
-        while leader(state) == Some(node) && images.changed().await.is_ok() {}
+        let mut metadata_cache = state.metadata_cache.offsets();
+        while leader(state) == Some(node) && metadata_cache.changed().await.is_ok() {}
     };
     tokio::select! {
         biased;

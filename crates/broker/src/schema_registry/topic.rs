@@ -7,8 +7,8 @@ use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use registry::TOPIC;
 
+use crate::auto_create;
 use crate::state::BrokerState;
-use crate::topic_creation;
 
 const REPLICAS_MAX: usize = 3;
 /// A schema that is lost makes all its records unreadable, and schemas are written seldom: each is synced to disk.
@@ -37,11 +37,11 @@ pub(super) fn create(state: &Arc<BrokerState>) {
         configs: configs.to_vec(),
         ..CreatableTopic::default()
     };
-    topic_creation::begin(
+    auto_create::begin(
         state,
         vec![Str::from_static(TOPIC)],
         topic,
-        topic_creation::as_broker,
+        auto_create::as_broker,
     );
 }
 

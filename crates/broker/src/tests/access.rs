@@ -16,7 +16,7 @@ use net::server::ConnectionContext;
 use security::Principal;
 
 use super::*;
-use crate::inter_broker::{InterBroker, Rights};
+use crate::lifecycle::inter_broker::{InterBroker, Rights};
 
 const AUTHORIZER: (&str, &str) = (
     "authorizer.class.name",

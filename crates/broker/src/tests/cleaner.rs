@@ -12,7 +12,7 @@ use types::{Clock, TimestampMs};
 use super::*;
 use crate::BrokerError;
 use crate::background::cleaner::{Cleaner, clean_once};
-use crate::background::threads::OnFailure;
+use crate::executor::threads::OnFailure;
 
 /// Tells everybody the time but the threads under test.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use types::{LeaderEpoch, TopicPartition};
 use super::replicas::elect;
 use super::*;
 use crate::background::housekeeping::Housekeeping;
-use crate::background::threads::OnFailure;
+use crate::executor::threads::OnFailure;
 use crate::lifecycle::heartbeat::Pulse;
 use crate::observer::load::load;
 

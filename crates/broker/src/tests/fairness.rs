@@ -5,7 +5,7 @@ use std::time::Duration;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 
 use super::*;
-use crate::groups::OFFSETS_TOPIC;
+use crate::coordinators::group::OFFSETS_TOPIC;
 
 /// Responses that no client reads, as large as the whole budget.
 fn unread(broker: &TestBroker) -> RecordSet {

@@ -25,7 +25,7 @@ use types::LeaderEpoch;
 
 use super::replicas::elect;
 use super::*;
-use crate::groups::OFFSETS_TOPIC;
+use crate::coordinators::group::OFFSETS_TOPIC;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 

@@ -11,7 +11,7 @@ use super::replicas::elect;
 use super::*;
 use crate::BrokerError;
 use crate::background::housekeeping::Housekeeping;
-use crate::background::threads::OnFailure;
+use crate::executor::threads::OnFailure;
 use crate::lifecycle::heartbeat::Pulse;
 
 /// Tells everybody the time but the thread under test.
@@ -113,7 +113,7 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
     let (disk, trying) = (broker.disk.clone(), Arc::clone(&tried));
     let first = state.partitions.get(id, 0).expect("a replica");
     let try_now = move || {
-        *trying.lock() = Some(std::thread::spawn(move || state.tend_troubled()));
+        *trying.lock() = Some(std::thread::spawn(move || state.retry_failed_partitions()));
         // Without the lock it would lead the first partition now.
         for _ in 0..50_000 {
             if first.led_since().is_some() {

@@ -8,9 +8,9 @@ use tokio::sync::watch;
 use types::LeaderEpoch;
 
 use super::*;
-use crate::lifecycle::stage::Stage;
-use crate::measured::charts::FIGURES;
-use crate::measuring::{Sampler, Scrape};
+use crate::broker_metrics::charts::FIGURES;
+use crate::broker_metrics::{Sampler, Scrape};
+use crate::stage::Stage;
 
 /// The samples of one scrape, by name and labels.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ impl TestBroker {
 
     pub(super) async fn scrape_as(&self, may_see: impl Fn(Subject<'_>) -> bool) -> Scraped {
         let _told = Scrape::register(Arc::clone(&self.state), watch::channel(Stage::Serving).1);
-        let registry = &self.state.measured.registry;
+        let registry = &self.state.metrics.registry;
         join_all(registry.prepare()).await;
         let mut text = String::new();
         registry.write(&mut text, &may_see);
@@ -274,7 +274,7 @@ async fn charts_have_rates_and_gaps_and_forget_after_an_hour() {
     };
     let figure = |name| {
         let i = FIGURES.iter().position(|it| it.0 == name).expect("known");
-        let samples = broker.state.measured.charts.since(0).into_iter();
+        let samples = broker.state.metrics.charts.since(0).into_iter();
         let values = samples.map(|(_, values)| Some(values[i]).filter(|it| !it.is_nan()));
         values.collect::<Vec<_>>()
     };

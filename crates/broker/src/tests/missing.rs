@@ -350,7 +350,7 @@ async fn files_that_are_put_back_end_the_alarm_while_the_broker_runs() {
         .expect("written");
     broker.keep_house(61).await;
     assert_eq!(partition.missing(), []);
-    assert!(broker.state.troubled.is_empty());
+    assert!(broker.state.failed_partitions.is_empty());
     let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("appended");
 }

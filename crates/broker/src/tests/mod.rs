@@ -117,7 +117,10 @@ impl TestBroker {
             let (state, stop) = (Arc::clone(&state), stop.clone());
             async move { state.groups.run(stop).await }
         });
-        tokio::spawn(crate::transactions::run(Arc::clone(&state), stop.clone()));
+        tokio::spawn(crate::coordinators::transaction::run(
+            Arc::clone(&state),
+            stop.clone(),
+        ));
         let broker = Self {
             state,
             clock,
@@ -175,7 +178,7 @@ impl TestBroker {
     fn is_valid(&self) -> bool {
         self.state
             .lease
-            .is_valid(&*self.state.clock, &self.state.images)
+            .is_valid(&*self.state.clock, &self.state.metadata_cache)
     }
 
     fn wants_fencing(&self) -> bool {

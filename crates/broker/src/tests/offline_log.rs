@@ -33,7 +33,7 @@ impl TestBroker {
             let state = Arc::clone(&self.state);
             let round = move || {
                 keep_directory(&state, &Pulse::new(), 0).expect("the disk works");
-                state.tend_troubled();
+                state.retry_failed_partitions();
             };
             tokio::task::spawn_blocking(round).await.expect("no panic");
         }
@@ -131,7 +131,7 @@ async fn a_leader_whose_log_stays_offline_gives_up_and_follows_once_it_opens() {
 
     broker.apply(vec![record]).await;
     broker.open(id, 2, 1).expect("follows");
-    assert!(broker.state.troubled.is_empty());
+    assert!(broker.state.failed_partitions.is_empty());
 }
 
 #[tokio::test]
@@ -202,7 +202,7 @@ async fn a_leader_that_can_write_nothing_gives_up_although_its_log_is_online() {
     assert_eq!(asked.await.len(), 1);
     broker.disk.heal();
     broker.keep_house(1).await;
-    assert!(broker.state.troubled.is_empty());
+    assert!(broker.state.failed_partitions.is_empty());
     append(&broker, id).expect("appended");
 }
 
@@ -244,7 +244,7 @@ async fn a_log_that_could_not_be_opened_at_all_is_given_up_and_opened_later() {
     broker.disk.heal();
     broker.keep_house(20).await;
     broker.open(id, 2, 1).expect("follows");
-    assert!(broker.state.troubled.is_empty());
+    assert!(broker.state.failed_partitions.is_empty());
 }
 
 #[tokio::test]
@@ -256,9 +256,9 @@ async fn an_idle_follower_whose_log_goes_offline_is_no_longer_in_sync() {
     let find = |state: &BrokerState| state.partitions.get_by_name("t", 0).expect("a replica");
     let follower = find(&pair.follower.state);
     follower.log().lock().close().expect("closed");
-    pair.follower.state.troubled.add(follower.key());
+    pair.follower.state.failed_partitions.add(follower.key());
     let state = Arc::clone(&pair.follower.state);
-    let tended = tokio::task::spawn_blocking(move || state.tend_troubled());
+    let tended = tokio::task::spawn_blocking(move || state.retry_failed_partitions());
     tended.await.expect("no panic");
     let leader = find(&pair.leader.state);
     let limits = Limits {

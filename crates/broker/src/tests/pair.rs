@@ -12,8 +12,8 @@ use super::replicas::elect;
 use super::*;
 use crate::background::cleaner::clean_once;
 use crate::background::flusher::Flusher;
-use crate::background::threads::OnFailure;
-use crate::inter_broker::InterBroker;
+use crate::executor::threads::OnFailure;
+use crate::lifecycle::inter_broker::InterBroker;
 use crate::partition::{Denied, Partition};
 use crate::replica;
 

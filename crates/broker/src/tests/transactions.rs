@@ -22,8 +22,8 @@ use types::LeaderEpoch;
 
 use super::replicas::elect;
 use super::*;
-use crate::groups::OFFSETS_TOPIC;
-use crate::transactions::TRANSACTIONS_TOPIC;
+use crate::coordinators::group::OFFSETS_TOPIC;
+use crate::coordinators::transaction::TRANSACTIONS_TOPIC;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const ID: &str = "id";
@@ -334,8 +334,8 @@ async fn records_whose_transaction_ends_while_they_are_verified_do_not_begin_ano
     client.has_state("CompleteAbort").await;
     // Also where the client sends its records in the second protocol, and its `EndTxn` in the first.
     for bumps_epoch in [false, true] {
-        let ticket = Some(question.confirmed(bumps_epoch));
-        let appended = partition.append(ticket, &record(0, 0), true, true, START_MS);
+        let guard = Some(question.confirmed(bumps_epoch));
+        let appended = partition.append(guard, &record(0, 0), true, true, START_MS);
         assert!(appended.is_err(), "{appended:?}");
     }
     assert_eq!((broker.stable_end(), broker.end_of("t")), (1, 1));

@@ -4,7 +4,7 @@ use protocol::records::RecordHeader;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::validation::{self, Sent, Unvalidated};
+use crate::schema_registry::validation::{self, Sent, Unvalidated};
 
 /// What begins a value of schema 1.
 const PREFIX: &str = "\0\0\0\0\x01";

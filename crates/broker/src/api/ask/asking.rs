@@ -5,21 +5,21 @@ use std::sync::Arc;
 use security::acl::{Guard, Operation, ResourceKind};
 use types::ErrorCode;
 
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::state::BrokerState;
 
 /// The broker, and who asks it.
 #[derive(Clone, Debug)]
 pub(super) struct Asking {
     pub(super) state: Arc<BrokerState>,
-    pub(super) asker: Asker,
+    pub(super) identity: ClientIdentity,
 }
 
 impl Asking {
     /// Looks at what the client may do now. For answers that leave out what the client may not see.
     pub(super) fn with_guard<T>(&self, look: impl FnOnce(Guard<'_>) -> T) -> T {
         let image = Arc::clone(&self.state.image());
-        look(self.asker.guard(&self.state, &image))
+        look(self.identity.guard(&self.state, &image))
     }
 
     /// Checks that the client may do this.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use types::TimestampMs;
 
 use super::asking::{Asking, Refused};
-use crate::measured::charts::{EVERY_MS, FIGURES, Values};
+use crate::broker_metrics::charts::{EVERY_MS, FIGURES, Values};
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Question {
@@ -29,7 +29,7 @@ struct Series {
 /// For a client that may describe the cluster, as `/metrics` is.
 pub(super) fn answer(asking: &Asking, question: &Question) -> Result<Answer, Refused> {
     asking.require(Operation::Describe, ResourceKind::Cluster, CLUSTER)?;
-    let samples = asking.state.measured.charts.since(question.since);
+    let samples = asking.state.metrics.charts.since(question.since);
     let series = FIGURES.into_iter().enumerate().map(|(i, (name, unit))| {
         // More digits would only make the answer twice as long.
         let rounded = |values: &Values| (values[i] * 1000.0).round() / 1000.0;

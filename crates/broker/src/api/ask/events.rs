@@ -15,7 +15,7 @@ pub(super) async fn events(asking: Asking, question: Question) -> Result<Found, 
         let message = format!("a question names {CODES_MAX} codes at most");
         return Err(Refused::new(ErrorCode::InvalidRequest, message));
     }
-    let (user, _host) = asking.asker.named();
+    let (user, _host) = asking.identity.named();
     let viewer = asking.clone();
     let sight = move |event| viewer.with_guard(|guard| as_seen_by(guard, event));
     let found = asking

@@ -10,9 +10,9 @@ use tokio::time::timeout;
 use types::{ErrorCode, NodeId, TimestampMs};
 
 use super::asking::{Asking, Refused};
-use crate::groups::partition_of;
-use crate::measured::lag::{self, EVERY_MS, Measurement};
-use crate::measuring::lag::measure;
+use crate::broker_metrics::lag::measure;
+use crate::broker_metrics::lag::{self, EVERY_MS, Measurement};
+use crate::coordinators::group::partition_of;
 
 /// Later requests of the connection wait as long. A measurement takes 1.5 s if a leader is dead.
 const MEASURING_MAX: Duration = Duration::from_millis(2500);
@@ -49,7 +49,7 @@ pub(super) async fn answer(asking: Asking, question: Question) -> Result<Option<
     if coordinator != Some(state.node_id()) {
         return Ok(None);
     }
-    let (lags, now) = (&state.measured.lags, state.clock.monotonic());
+    let (lags, now) = (&state.metrics.lags, state.clock.monotonic());
     // A group may be newer than the measurement. One that is beyond the limits would not be in the next one either.
     let will_do = |it: &Arc<Measurement>| it.group(id).is_some() || it.groups_left_out > 0;
     let measurement = match lags.fresh(now).filter(will_do) {

@@ -23,8 +23,8 @@ pub(super) fn answer(asking: Asking, question: &[u8]) -> Result<Answering, Refus
     }
     let call: Call = serde_json::from_slice(question)
         .map_err(|error| Refused::new(ErrorCode::InvalidRequest, error.to_string()))?;
-    let Asking { state, asker } = asking;
+    let Asking { state, identity } = asking;
     Ok(Box::pin(async move {
-        Ok(schema_registry::for_user(&state, asker, call).await)
+        Ok(schema_registry::for_user(&state, identity, call).await)
     }))
 }

@@ -13,7 +13,7 @@ use super::read::Reading;
 use super::round::{Cold, Round, Seen, Terms};
 use crate::api::Responder;
 use crate::api::hints::Hints;
-use crate::background::timers::Deadline;
+use crate::executor::timers::Deadline;
 use crate::fetch_session::Plan;
 use crate::partition::FetchWait;
 use crate::state::BrokerState;
@@ -62,7 +62,7 @@ impl Fetch {
 
     fn round(&self, reading: Reading) -> Result<Found, Cold> {
         let image = self.state.image();
-        let mut hints = Hints::new(&self.state.images, &image, &self.listener);
+        let mut hints = Hints::new(&self.state.metadata_cache, &image, &self.listener);
         let interests = &self.plan.interests;
         let round = Round::run(
             &self.state,

@@ -13,7 +13,7 @@ use types::{ErrorCode, LeaderEpoch, NodeId, Offset};
 
 use super::nearest;
 use super::read::{Read, Reading};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::api::hints::Hints;
 use crate::api::lookup::{self, TopicRef};
 use crate::api::view::View;
@@ -43,7 +43,7 @@ pub(super) struct Terms {
     /// Where the consumer stands, if the nearest replica is to be found for it.
     pub(super) rack: Option<Str>,
     /// Who asks, if there is an authorizer.
-    pub(super) asker: Option<Asker>,
+    pub(super) identity: Option<ClientIdentity>,
 }
 
 /// Something was not in memory: look again where waiting is allowed.
@@ -236,7 +236,7 @@ impl Look<'_> {
 
     /// Whether the consumer may read the topic.
     fn check_access(&self, topic: TopicRef<'_>) -> Result<(), ErrorCode> {
-        let Some(asker) = &self.terms.asker else {
+        let Some(identity) = &self.terms.identity else {
             return Ok(());
         };
         let image = self.view.image;
@@ -245,13 +245,16 @@ impl Look<'_> {
             TopicRef::Id(_) => topic.image(image).ok_or(ErrorCode::UnknownTopicId)?.name(),
         };
         let wanted = (Operation::Read, ResourceKind::Topic, name);
-        if asker.guard(self.state, image).may(wanted.0, wanted.1, name) {
+        if identity
+            .guard(self.state, image)
+            .may(wanted.0, wanted.1, name)
+        {
             return Ok(());
         }
         let now = self.state.clock.monotonic();
         self.state
             .audit
-            .denied(now, asker.named(), ApiKey::Fetch, wanted);
+            .denied(now, identity.named(), ApiKey::Fetch, wanted);
         Err(ErrorCode::TopicAuthorizationFailed)
     }
 
@@ -320,7 +323,7 @@ impl Look<'_> {
         match self
             .state
             .lease
-            .is_valid(&*self.state.clock, &self.state.images)
+            .is_valid(&*self.state.clock, &self.state.metadata_cache)
         {
             true => ErrorCode::OffsetOutOfRange,
             false => ErrorCode::NotLeaderOrFollower,

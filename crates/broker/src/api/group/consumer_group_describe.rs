@@ -12,7 +12,7 @@ use security::acl::{Guard, Operation, ResourceKind};
 use types::ErrorCode;
 
 use super::{respond_all, serves_consumer_groups};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::api::Ctx;
 use crate::api::view::operations;
 
@@ -28,11 +28,11 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ConsumerGroupDescribeRequest) -> Re
         ));
     }
     let is_asked = request.include_authorized_operations;
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let requests = request.group_ids.into_iter().map(Request::ConsumerDescribe);
     respond_all(ctx, requests, move |answers| {
         let image = state.image();
-        let guard = asker.guard(&state, &image);
+        let guard = identity.guard(&state, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
             Answer::ConsumerDescribe(group) if reads_hidden_topics(&group, guard) => {
                 Some(without_members(group))

@@ -10,17 +10,17 @@ use protocol::messages::describe_groups::{
 use types::ErrorCode;
 
 use super::respond_all;
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::api::Ctx;
 use crate::api::view::operations;
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeGroupsRequest) -> Reply {
     let is_asked = request.include_authorized_operations;
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let requests = request.groups.into_iter().map(Request::Describe);
     respond_all(ctx, requests, move |answers| {
         let image = state.image();
-        let guard = asker.guard(&state, &image);
+        let guard = identity.guard(&state, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
             Answer::Describe(group) => {
                 let allowed = operations::with_group(is_asked, guard, &group.group_id);

@@ -17,7 +17,7 @@ use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, TopicId};
 
 use super::{audit_offsets, respond, text};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::api::Ctx;
 use crate::api::lookup::TopicRef;
 
@@ -54,7 +54,7 @@ fn non_member_auditor(
     ctx: &Ctx<'_>,
     request: &OffsetCommitRequest,
 ) -> impl FnOnce(&OffsetCommitResponse) + Send + use<> {
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let (audit, group) = (
         ctx.auditor("committed offsets as a non-member"),
         request.group_id.clone(),
@@ -71,7 +71,7 @@ fn non_member_auditor(
         if partitions.any(|partition| partition.error_code == ErrorCode::None.to_wire())
             && state.audit.is_new_committer(
                 state.clock.monotonic(),
-                (asker.named(), &client_id, &group, &topics),
+                (identity.named(), &client_id, &group, &topics),
             )
         {
             audit_offsets(audit, &group, topics.iter().map(|topic| &**topic));

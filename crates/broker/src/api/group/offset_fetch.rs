@@ -18,7 +18,7 @@ use security::acl::{Guard, Operation, ResourceKind};
 use types::{ErrorCode, TopicId};
 
 use super::{respond, respond_all, text};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::api::Ctx;
 
 /// Since which version an answer has a code of its own, beside those of its partitions.
@@ -48,10 +48,10 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
             require_stable,
         });
     }
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     respond_all(ctx, asked.into_iter(), move |answers| {
         let image = state.image();
-        let guard = asker.guard(&state, &image);
+        let guard = identity.guard(&state, &image);
         let answers = answers.into_iter().filter_map(|answer| match answer {
             Answer::OffsetFetch(group) => Some(visible(group, guard)),
             _ => None,
@@ -169,7 +169,7 @@ fn single(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
     };
     let named = group.topics.clone().unwrap_or_default();
     let denied = take_denied(ctx, &mut group);
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     let request = Request::OffsetFetch {
         group,
         require_stable: request.require_stable,
@@ -182,7 +182,7 @@ fn single(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
             return Some(refused_everywhere(named, group.error_code));
         }
         let image = state.image();
-        let group = merged((visible(group, asker.guard(&state, &image)), denied));
+        let group = merged((visible(group, identity.guard(&state, &image)), denied));
         Some(OffsetFetchResponse {
             error_code: group.error_code,
             topics: group.topics.into_iter().map(older).collect(),

@@ -23,9 +23,9 @@ use super::offset_commit::{merged, take_refused};
 use super::{ask_with, respond_to};
 use crate::api::Ctx;
 use crate::api::transaction::may_produce;
-use crate::groups::{Asked, OFFSETS_TOPIC, partition_of};
-use crate::partition::{Partition, Ticket};
-use crate::transactions::{Admitting, Unadmitted};
+use crate::coordinators::group::{Asked, OFFSETS_TOPIC, partition_of};
+use crate::coordinators::transaction::{PendingVerification, VerificationError};
+use crate::partition::{Partition, VerificationGuard};
 
 /// Since which version a producer retries `COORDINATOR_LOAD_IN_PROGRESS` (KAFKA-7296).
 const FIRST_VERSION_WITH_LOADING: i16 = 2;
@@ -52,7 +52,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
     let partition = partition_to_write(ctx, &commit);
     let request = Request::TxnOffsetCommit { producer, commit };
     let Some(partition) = partition else {
-        return respond(ctx, &request, Ok(Ticket::NOT_LED), refused);
+        return respond(ctx, &request, Ok(VerificationGuard::NOT_LED), refused);
     };
     if !producer.id.is_known() || !producer.epoch.is_known() {
         return respond(
@@ -66,19 +66,19 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
         FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
         _ => Protocol::First,
     };
-    let mut admitting = Admitting::new(id, producer, protocol);
-    if let Some(ticket) = admitting.include(partition) {
-        return respond(ctx, &request, Ok(ticket), refused);
+    let mut admitting = PendingVerification::new(id, producer, protocol);
+    if let Some(guard) = admitting.include(partition) {
+        return respond(ctx, &request, Ok(guard), refused);
     }
     let state = Arc::clone(ctx.state);
     ctx.defer(
         async move { admitting.ask(&state).await.pop() },
         move |ctx, verdict| {
             let knows_abortable = ctx.version() >= FIRST_VERSION_WITH_ABORTABLE;
-            let ticket = verdict.unwrap_or(Err(Unadmitted::Unanswered));
-            let ticket = ticket
+            let guard = verdict.unwrap_or(Err(VerificationError::Unanswered));
+            let guard = guard
                 .map_err(|why| why.code(knows_abortable, ErrorCode::CoordinatorLoadInProgress));
-            respond(ctx, &request, ticket, refused)
+            respond(ctx, &request, guard, refused)
         },
     )
 }
@@ -97,11 +97,11 @@ fn partition_to_write(ctx: &Ctx<'_>, commit: &OffsetCommitRequest) -> Option<Arc
 fn respond(
     ctx: &Ctx<'_>,
     request: &Request,
-    ticket: Result<Ticket, ErrorCode>,
+    guard: Result<VerificationGuard, ErrorCode>,
     refused: Vec<OffsetCommitResponseTopic>,
 ) -> Reply {
-    let asked = match ticket {
-        Ok(ticket) => ask_with(ctx, request, ticket),
+    let asked = match guard {
+        Ok(guard) => ask_with(ctx, request, guard),
         Err(code) => Asked::Now(request.refused(code)),
     };
     let version = ctx.version();

@@ -6,7 +6,7 @@ use protocol::{ApiKey, frame};
 
 use super::*;
 use crate::api::testing::{self, CLUSTER_ID, T, U};
-use crate::topic_listings::TopicListings;
+use crate::metadata_cache::topic_listings::TopicListings;
 
 fn view<'a>(image: &'a MetadataImage, listener: &'a str) -> View<'a> {
     View {

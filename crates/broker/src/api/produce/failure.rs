@@ -7,9 +7,9 @@ use storage::AppendError;
 use tracing::{debug, error, warn};
 use types::{ErrorCode, Offset};
 
+use crate::coordinators::transaction::VerificationError;
 use crate::partition::{AppendFailure, Partition};
-use crate::transactions::Unadmitted;
-use crate::validation::Unvalidated;
+use crate::schema_registry::validation::Unvalidated;
 
 /// Since which version an answer may explain itself (KIP-467).
 const FIRST_VERSION_WITH_MESSAGES: i16 = 8;
@@ -74,11 +74,11 @@ impl Failure {
 
 /// The code for what the transaction's coordinator said. As in Kafka, one that does not answer counts as too few replicas,
 /// which every producer retries without looking for another leader.
-pub(super) fn of_unadmitted(why: Unadmitted, version: i16) -> Failure {
+pub(super) fn of_unadmitted(why: VerificationError, version: i16) -> Failure {
     let message = match why {
-        Unadmitted::Unanswered => Some("The transaction's coordinator does not answer."),
-        Unadmitted::NotAdded => Some("The partition was not added to the transaction."),
-        Unadmitted::Refused(_) => None,
+        VerificationError::Unanswered => Some("The transaction's coordinator does not answer."),
+        VerificationError::NotAdded => Some("The partition was not added to the transaction."),
+        VerificationError::Refused(_) => None,
     };
     let code = why.code(
         version >= FIRST_VERSION_WITH_ABORTABLE,

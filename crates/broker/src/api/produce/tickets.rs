@@ -16,8 +16,8 @@ use super::naming::topic_ref;
 use crate::api::transaction::are_served;
 use crate::api::view::is_internal;
 use crate::api::{Ctx, lookup};
-use crate::partition::{Partition, Ticket};
-use crate::transactions::{Admitting, Unadmitted};
+use crate::coordinators::transaction::{PendingVerification, VerificationError};
+use crate::partition::{Partition, VerificationGuard};
 
 /// Since which version the leader adds its partitions to the transaction.
 const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 12;
@@ -25,19 +25,19 @@ const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 12;
 /// What is known of the transaction in the partitions of a request.
 #[derive(Debug)]
 pub(super) struct Tickets {
-    by_partition: HashMap<PartitionKey, Result<Ticket, Unadmitted>>,
-    otherwise: Ticket,
+    by_partition: HashMap<PartitionKey, Result<VerificationGuard, VerificationError>>,
+    otherwise: VerificationGuard,
 }
 
 impl Tickets {
-    fn all(ticket: Ticket) -> Self {
+    fn all(guard: VerificationGuard) -> Self {
         Self {
             by_partition: HashMap::new(),
-            otherwise: ticket,
+            otherwise: guard,
         }
     }
 
-    pub(super) fn of(&self, partition: &Partition) -> Result<Ticket, Unadmitted> {
+    pub(super) fn of(&self, partition: &Partition) -> Result<VerificationGuard, VerificationError> {
         let known = self.by_partition.get(&partition.key());
         known.copied().unwrap_or(Ok(self.otherwise))
     }
@@ -60,18 +60,18 @@ pub(super) fn get(
         .map_or(ProducerIdAndEpoch::NONE, producer_of);
     if !are_served(ctx) || batches.iter().any(|it| producer_of(it) != producer) {
         // A request has one producer. The log refuses whatever would begin a transaction.
-        return append(ctx, request, &Tickets::all(Ticket::UNASKED));
+        return append(ctx, request, &Tickets::all(VerificationGuard::UNASKED));
     }
     let protocol = match ctx.version() {
         FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
         _ => Protocol::First,
     };
-    let mut admitting = Admitting::new(id, producer, protocol);
-    let (mut tickets, mut sequences) = (Tickets::all(Ticket::NOT_LED), Vec::new());
+    let mut admitting = PendingVerification::new(id, producer, protocol);
+    let (mut tickets, mut sequences) = (Tickets::all(VerificationGuard::NOT_LED), Vec::new());
     for (partition, header) in batches {
         let key = partition.key();
         match admitting.include(partition) {
-            Some(ticket) => tickets.by_partition.extend([(key, Ok(ticket))]),
+            Some(guard) => tickets.by_partition.extend([(key, Ok(guard))]),
             None => sequences.push(header.base_sequence),
         }
     }

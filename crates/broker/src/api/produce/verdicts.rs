@@ -14,7 +14,7 @@ use types::ProducerIdAndEpoch;
 use super::naming::topic_ref;
 use crate::api::{Ctx, lookup};
 use crate::partition::{Partition, TopicSettings};
-use crate::validation::{self, CHECK_WITHIN, INLINE_STEPS, Sent, Unvalidated};
+use crate::schema_registry::validation::{self, CHECK_WITHIN, INLINE_STEPS, Sent, Unvalidated};
 
 /// A topic's place in the request, and a partition's within that.
 type Place = (usize, usize);

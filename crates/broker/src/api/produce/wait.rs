@@ -12,7 +12,7 @@ use types::ErrorCode;
 use crate::api::Ctx;
 use crate::api::hints::Hints;
 use crate::api::lookup::TopicRef;
-use crate::background::timers::Deadline;
+use crate::executor::timers::Deadline;
 use crate::partition::{AckOutcome, Appended, Commit, Partition, PendingAcks};
 
 /// About what a request holds for each partition while it waits: its part of the response, and a place in a queue.
@@ -66,7 +66,7 @@ pub(super) fn respond_when_acknowledged(
         let outcomes = done.await.ok()?;
         drop(deadline);
         let image = state.image();
-        let mut hints = Hints::new(&state.images, &image, &listener);
+        let mut hints = Hints::new(&state.metadata_cache, &image, &listener);
         for (((topic, partition), topic_id), outcome) in waiting.into_iter().zip(outcomes) {
             let topic = response.responses.get_mut(topic)?;
             let partition = topic.partition_responses.get_mut(partition)?;

@@ -12,8 +12,8 @@ use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
 use super::{IDS_MAX, PARTITIONS_MAX, may_produce, to_wire};
 use crate::api::view::is_internal;
 use crate::api::{Ctx, auto_create};
-use crate::groups::{OFFSETS_TOPIC, partition_of};
-use crate::transactions::{Addition, add_batched, find_by_name};
+use crate::coordinators::group::{OFFSETS_TOPIC, partition_of};
+use crate::coordinators::transaction::{Addition, add_batched, find_by_name};
 
 /// Since which version `AddPartitionsToTxn` is a request of brokers.
 const FIRST_VERSION_OF_BROKERS: i16 = 4;

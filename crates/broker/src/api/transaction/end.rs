@@ -11,7 +11,7 @@ use types::{ErrorCode, ProducerIdAndEpoch};
 
 use super::{PARTITIONS_MAX, are_served, may_produce, to_wire};
 use crate::api::Ctx;
-use crate::transactions::{markers_response, write_requested};
+use crate::coordinators::transaction::{markers_response, write_requested};
 
 /// Since which version a producer knows `PRODUCER_FENCED`.
 const FIRST_VERSION_WITH_FENCED: i16 = 2;

@@ -19,7 +19,7 @@ use security::acl::{Guard, Operation, ResourceKind};
 use types::ErrorCode;
 
 use super::{IDS_MAX, are_served};
-use crate::access::Asker;
+use crate::access::ClientIdentity;
 use crate::api::Ctx;
 
 pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> Reply {
@@ -40,11 +40,11 @@ pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> R
         };
         Either::Right(ready(Answer::Refused(refusal)))
     }));
-    let (state, asker) = (Arc::clone(ctx.state), Asker::of(ctx.connection));
+    let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     ctx.respond_later(async move {
         let answers = asked.await;
         let image = state.image();
-        let guard = asker.guard(&state, &image);
+        let guard = identity.guard(&state, &image);
         let states = ids
             .into_iter()
             .zip(answers)

@@ -152,7 +152,7 @@ impl LedHere {
             && partition.is_catching_up(self.connection.follower)
         {
             self.state.replication.leader_throttle.spend(
-                &self.state.images,
+                &self.state.metadata_cache,
                 self.state.node_id(),
                 partition.topic_partition(),
                 bytes,
@@ -360,13 +360,13 @@ impl LedPartitions for LedHere {
         let name = partition.topic_partition();
         let rates = quotas
             .into_iter()
-            .filter_map(|(quota, node)| quota.rate(&state.images, node, name));
+            .filter_map(|(quota, node)| quota.rate(&state.metadata_cache, node, name));
         rates.min()
     }
 
     fn held_back(&mut self, partition: &Arc<Partition>) -> Option<Duration> {
         self.state.replication.leader_throttle.pause(
-            &self.state.images,
+            &self.state.metadata_cache,
             self.state.node_id(),
             partition.topic_partition(),
         )

@@ -6,8 +6,8 @@ use rpc::replication::Token;
 use storage::disk::fault::Op;
 
 use super::*;
-use crate::measured::lag::THREADS_MAX;
-use crate::measuring::lag::{OwnEnds, measure};
+use crate::broker_metrics::lag::THREADS_MAX;
+use crate::broker_metrics::lag::{OwnEnds, measure};
 
 async fn commit(client: &Client, group: &str, offset: i64) {
     let request = OffsetCommitRequest {
@@ -103,7 +103,7 @@ async fn lag_is_measured_only_while_it_may_change_or_is_looked_at() {
             broker.clock.advance(Duration::from_secs(1));
             let appended_bytes = state.partitions.traffic().appended_bytes();
             if state
-                .measured
+                .metrics
                 .lags
                 .maybe_wake(state.clock.monotonic(), appended_bytes)
             {
@@ -117,7 +117,7 @@ async fn lag_is_measured_only_while_it_may_change_or_is_looked_at() {
     commit(&client, "g", 0).await;
     assert_eq!(measurements().await, 2, "the change, and that it is over");
     assert_eq!(measurements().await, 0);
-    let look = || state.measured.lags.look_at("g", 0, state.clock.monotonic());
+    let look = || state.metrics.lags.look_at("g", 0, state.clock.monotonic());
     assert_eq!(look().len(), 2);
     assert_eq!(measurements().await, 6);
     client.produce("t", stamped(0)).await;

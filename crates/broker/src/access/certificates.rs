@@ -1,0 +1,50 @@
+//! The certificates of listeners with TLS: read at the start, and again when their files change.
+
+use std::sync::Arc;
+
+use config::Properties;
+use config::server::{Listener, ServerConfig};
+use net::tls::{Acceptor, Invalid, Settings};
+use tokio_util::sync::CancellationToken;
+
+use super::logins;
+use crate::error::BrokerError;
+
+/// Reads the certificates of all listeners with TLS, to find mistakes before the broker starts. Blocks.
+///
+/// # Errors
+/// [`BrokerError::Certificate`].
+pub fn check(config: &ServerConfig) -> Result<(), BrokerError> {
+    let mut listeners = config.listeners.broker.iter();
+    listeners.try_for_each(|listener| read(config, listener).map(drop))
+}
+
+/// The certificates of this listener, if it has TLS. Looks at those for its identity provider, too. Blocks.
+pub(crate) fn read(
+    config: &ServerConfig,
+    listener: &Listener,
+) -> Result<Option<Arc<Acceptor>>, BrokerError> {
+    logins::check(config, listener)?;
+    if !listener.protocol.has_tls() {
+        return Ok(None);
+    }
+    let acceptor = settings(&config.properties, listener).and_then(Acceptor::new);
+    let acceptor = acceptor.map_err(|source| BrokerError::Certificate {
+        listener: listener.name.clone(),
+        source,
+    })?;
+    Ok(Some(Arc::new(acceptor)))
+}
+
+pub(crate) fn settings(properties: &Properties, listener: &Listener) -> Result<Settings, Invalid> {
+    let settings = Settings::read(|key| config::tls::text(properties, &listener.name, key))?;
+    Ok(settings.with_sasl(listener.protocol.has_sasl()))
+}
+
+/// Reads changed files again, until `stop`.
+///
+/// # Cancel safety
+/// Dropping the future ends it.
+pub(crate) async fn follow(tls: Arc<Acceptor>, listener: String, stop: CancellationToken) {
+    stop.run_until_cancelled(tls.follow(&listener)).await;
+}

@@ -1,0 +1,207 @@
+//! How clients log in where a listener has SASL: the users of PLAIN from its JAAS line, those of SCRAM and delegation
+//! tokens from the metadata, those of OAUTHBEARER from an identity provider.
+
+use std::collections::{BTreeMap, HashMap};
+use std::convert::Infallible;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::oauthbearer::Tokens;
+use config::sasl::Logins;
+use config::server::{Listener, ServerConfig};
+use net::login::{Provider, Remote, Schedule};
+use net::server::Gate;
+use net::tls::Invalid;
+use parking_lot::Mutex;
+use security::sasl::bearer::Identity;
+use security::sasl::scram::Credential;
+use security::sasl::{Accounts, Hash, Mechanism, Refused, Visitor, is_same_secret};
+use security::token::Token;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::error::BrokerError;
+use crate::state::BrokerState;
+
+/// A listener's PLAIN users with their passwords.
+pub(crate) type PlainUsers = Arc<Mutex<BTreeMap<String, String>>>;
+
+/// Looks at what a listener needs to reach its identity provider. Blocks.
+///
+/// # Errors
+/// [`BrokerError::Certificate`].
+pub(crate) fn check(config: &ServerConfig, listener: &Listener) -> Result<(), BrokerError> {
+    let logins = config.logins.get(&listener.name);
+    let Some(tokens) = logins.and_then(|logins| logins.tokens.as_ref()) else {
+        return Ok(());
+    };
+    let checked = keys(tokens).and_then(|keys| keys.check());
+    checked.map_err(|mut source| {
+        source.reason += "; for OAUTHBEARER, the ssl keys are options of OAuthBearerLoginModule in sasl.jaas.config";
+        BrokerError::Certificate {
+            listener: listener.name.clone(),
+            source,
+        }
+    })
+}
+
+/// The gate of the listener of that name.
+pub(crate) fn gate(
+    state: &Arc<BrokerState>,
+    listener: &str,
+    logins: &Logins,
+    passwords: PlainUsers,
+) -> Gate {
+    let has_scram = |it: &Mechanism| matches!(it, Mechanism::Scram(_));
+    let has_delegations = state.config.tokens.delegation_token_secret_key.is_some()
+        && logins.mechanisms.iter().any(has_scram);
+    let has_tokens = logins.tokens.is_some() || has_delegations;
+    Gate {
+        mechanisms: logins.mechanisms.clone(),
+        accounts: Arc::new(Users {
+            state: Arc::clone(state),
+            passwords,
+            secret: rand::random(),
+            token_keys: Mutex::default(),
+            issuer: logins
+                .tokens
+                .as_ref()
+                .and_then(|it| Issuer::new(listener, it)),
+        }),
+        failure_delay: logins.failure_delay,
+        // Sessions end with their tokens at the latest.
+        session_max: logins.session_max.or(has_tokens.then_some(Duration::MAX)),
+    }
+}
+
+fn keys(tokens: &Tokens) -> Result<Remote, Invalid> {
+    Remote::new(tokens.keys.clone(), &tokens.trust)
+}
+
+/// An identity provider whose keys are fetched as long as the listener is served.
+struct Issuer {
+    provider: Arc<Provider>,
+    _following: AbortOnDropHandle<Infallible>,
+}
+
+impl Issuer {
+    /// `None` if the settings cannot be used, which [`check`] has found before.
+    fn new(listener: &str, tokens: &Tokens) -> Option<Self> {
+        let schedule = Schedule {
+            refresh: tokens.refresh,
+            backoff: tokens.backoff,
+            backoff_max: tokens.backoff_max,
+        };
+        let provider = Provider::new(keys(tokens).ok()?, schedule, tokens.expected.clone());
+        let provider = Arc::new(provider);
+        let (following, listener) = (Arc::clone(&provider), listener.to_owned());
+        let following = tokio::spawn(async move { following.follow(&listener).await });
+        Some(Self {
+            provider,
+            _following: AbortOnDropHandle::new(following),
+        })
+    }
+}
+
+/// The users of a listener.
+struct Users {
+    state: Arc<BrokerState>,
+    passwords: PlainUsers,
+    /// Unknown users get keys that follow from it while the cluster has no users.
+    secret: [u8; 32],
+    token_keys: Mutex<TokenKeys>,
+    issuer: Option<Issuer>,
+}
+
+/// The keys of the delegation tokens that clients have shown. It takes milliseconds to make them.
+type TokenKeys = HashMap<(Hash, Arc<str>), Credential>;
+
+impl Users {
+    /// The keys of that token. Its salt is the one of an unknown user, so that it does not tell whether there is such a
+    /// token. `None` if the node has no `delegation.token.secret.key`, or another one.
+    fn keys_of(&self, hash: Hash, token: &Token) -> Option<Credential> {
+        let key = (hash, Arc::clone(&token.id));
+        if let Some(known) = self.token_keys.lock().get(&key) {
+            return Some(known.clone());
+        }
+        let secret = self
+            .state
+            .config
+            .tokens
+            .delegation_token_secret_key
+            .as_ref()?;
+        let Credential {
+            salt, iterations, ..
+        } = self.unknown(hash, &token.id);
+        let credential = secret.credential_of(hash, token, salt, iterations)?;
+        let image = self.state.image();
+        let mut keys = self.token_keys.lock();
+        // Both hashes of each token, and as many that are gone.
+        if keys.len() >= 4 * image.token_count().max(1) {
+            keys.retain(|(_, id), _| image.token(id).is_some());
+        }
+        keys.insert(key, credential.clone());
+        Some(credential)
+    }
+
+    /// The keys of a user, or of a token, that there is not.
+    fn unknown(&self, hash: Hash, name: &str) -> Credential {
+        let image = self.state.image();
+        // All brokers have the same users, so they make up the same salt, and ask for the iterations of a real user.
+        let mut users = image.scram_credentials();
+        let Some((_, _, first)) = users.next() else {
+            return Credential::made_up(hash, name, &self.secret);
+        };
+        Credential {
+            iterations: first.iterations,
+            ..Credential::made_up(hash, name, &first.server_key)
+        }
+    }
+}
+
+impl Accounts for Users {
+    fn has_password(&self, user: &str, password: &str) -> bool {
+        let passwords = self.passwords.lock();
+        let known = passwords.get(user);
+        // An unknown user takes as long as a known one.
+        let is_same = is_same_secret(known.map_or("", String::as_str), password);
+        known.is_some() && is_same
+    }
+
+    fn credential(&self, hash: Hash, user: &str) -> Credential {
+        match self.state.image().scram_credential(hash, user) {
+            Some(credential) => (**credential).clone(),
+            None => self.unknown(hash, user),
+        }
+    }
+
+    fn delegation(&self, hash: Hash, id: &str) -> (Credential, Option<Visitor>) {
+        let image = self.state.image();
+        let now_ms = self.state.clock.wall_ms();
+        let token = image.token(id).filter(|token| !token.has_expired(now_ms));
+        let known = token.and_then(|token| Some((self.keys_of(hash, token)?, token)));
+        let Some((credential, token)) = known else {
+            return (self.unknown(hash, id), None);
+        };
+        let visitor = Visitor {
+            principal: token.owner.clone(),
+            expires_ms: Some(token.expires_ms.min(token.expires_at_the_latest_ms)),
+            has_delegation_token: true,
+        };
+        (credential, Some(visitor))
+    }
+
+    fn bearer(&self, token: &str) -> Result<Identity, Refused> {
+        match &self.issuer {
+            Some(issuer) => issuer.provider.check(token, self.state.clock.wall_ms()),
+            None => Err(Refused::Token("there is no identity provider".to_owned())),
+        }
+    }
+}
+
+/// Prints no passwords.
+impl fmt::Debug for Users {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Users").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,121 @@
+//! The principal of a request, and what it may do.
+
+pub(crate) mod audit_log;
+pub(crate) mod certificates;
+pub(crate) mod dynamic_security;
+pub(crate) mod logins;
+
+use std::net::IpAddr;
+use std::sync::{Arc, LazyLock};
+
+use config::server::ServerConfig;
+use coordinator::TopicFilter;
+use metadata::MetadataImage;
+use net::server::ConnectionContext;
+use security::Principal;
+use security::acl::{Caller, Guard, Operation, ResourceKind};
+
+use crate::state::BrokerState;
+
+static ANONYMOUS: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
+
+/// Who asks, kept for an answer that comes later.
+#[derive(Clone, Debug)]
+pub(crate) struct ClientIdentity {
+    principal: Option<Arc<Principal>>,
+    host: IpAddr,
+}
+
+impl ClientIdentity {
+    pub(crate) fn of(connection: &ConnectionContext) -> Self {
+        Self {
+            principal: connection.principal.clone(),
+            host: connection.peer.ip(),
+        }
+    }
+
+    pub(crate) fn new(principal: Principal, host: IpAddr) -> Self {
+        let principal = Some(Arc::new(principal));
+        Self { principal, host }
+    }
+
+    /// Who, and from where.
+    pub(crate) fn named(&self) -> (&Principal, IpAddr) {
+        (self.principal.as_deref().unwrap_or(&ANONYMOUS), self.host)
+    }
+
+    /// What they may do at that image.
+    pub(crate) fn guard<'a>(
+        &'a self,
+        state: &'a BrokerState,
+        image: &'a MetadataImage,
+    ) -> Guard<'a> {
+        guard(&state.config, image, self.principal.as_deref(), self.host)
+    }
+}
+
+/// The name of the client's user.
+pub(crate) fn name_of(principal: Option<&Principal>) -> &str {
+    principal.unwrap_or(&ANONYMOUS).name()
+}
+
+/// Who the client of a connection is.
+pub(crate) fn principal(connection: &ConnectionContext) -> &Principal {
+    connection.principal.as_deref().unwrap_or(&ANONYMOUS)
+}
+
+/// What the client of a connection may do at that image.
+pub(crate) fn guard_of<'a>(
+    state: &'a BrokerState,
+    image: &'a MetadataImage,
+    connection: &'a ConnectionContext,
+) -> Guard<'a> {
+    let principal = connection.principal.as_deref();
+    guard(&state.config, image, principal, connection.peer.ip())
+}
+
+fn guard<'a>(
+    config: &'a ServerConfig,
+    image: &'a MetadataImage,
+    principal: Option<&'a Principal>,
+    host: IpAddr,
+) -> Guard<'a> {
+    match &config.access {
+        None => Guard::OPEN,
+        Some(policy) => Guard::of(Caller {
+            acls: image.acls(),
+            policy,
+            principal: principal.unwrap_or(&ANONYMOUS),
+            host,
+        }),
+    }
+}
+
+/// The topics that the client of this connection may describe; `None` without an authorizer.
+pub(crate) fn topic_filter(
+    state: &BrokerState,
+    connection: &ConnectionContext,
+) -> Option<Arc<dyn TopicFilter>> {
+    state.config.access.as_ref()?;
+    Some(Arc::new(AclTopicFilter {
+        config: Arc::clone(&state.config),
+        identity: ClientIdentity::of(connection),
+    }))
+}
+
+#[derive(Debug)]
+struct AclTopicFilter {
+    config: Arc<ServerConfig>,
+    identity: ClientIdentity,
+}
+
+impl TopicFilter for AclTopicFilter {
+    fn may_describe(&self, image: &MetadataImage, topic: &str) -> bool {
+        let ClientIdentity { principal, host } = &self.identity;
+        guard(&self.config, image, principal.as_deref(), *host).may(
+            Operation::Describe,
+            ResourceKind::Topic,
+            topic,
+        )
+    }
+}

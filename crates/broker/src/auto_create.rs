@@ -1,0 +1,141 @@
+//! The topics that this broker is having created on first use.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use protocol::messages::create_topics::{
+    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
+};
+use protocol::{ApiKey, Str, frame};
+use rpc::client::ForwardRequest;
+use tokio::task::JoinSet;
+use tracing::{info, warn};
+use types::ErrorCode;
+
+use crate::state::BrokerState;
+
+/// Topics being created at once. What a client asks for beyond that, it asks for again.
+const TOPICS_MAX: usize = 1_000;
+
+/// The topics under way. Shared by all connections; the lock is held for a moment only. Dropping it
+/// ends the waiting, not the creation.
+#[derive(Debug, Default)]
+pub(crate) struct AutoCreate {
+    under_way: Mutex<UnderWay>,
+}
+
+#[derive(Debug, Default)]
+struct UnderWay {
+    names: BTreeSet<Str>,
+    tasks: JoinSet<()>,
+}
+
+impl AutoCreate {
+    /// Takes those of the names that are not being created yet.
+    pub(crate) fn claim(&self, names: Vec<Str>) -> Vec<Str> {
+        let mut under_way = self.under_way.lock();
+        let mut claimed = Vec::new();
+        for name in names {
+            if under_way.names.len() < TOPICS_MAX && under_way.names.insert(name.clone()) {
+                claimed.push(name);
+            }
+        }
+        claimed
+    }
+
+    /// Whether it is being created.
+    #[cfg(test)]
+    pub(crate) fn is_under_way(&self, name: &str) -> bool {
+        self.under_way.lock().names.contains(name)
+    }
+
+    pub(crate) fn release(&self, names: &[Str]) {
+        let mut under_way = self.under_way.lock();
+        for name in names {
+            under_way.names.remove(name);
+        }
+    }
+
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        let mut under_way = self.under_way.lock();
+        while under_way.tasks.try_join_next().is_some() {}
+        under_way.tasks.spawn(task);
+    }
+}
+
+/// Version 7 answers with ids; any would do.
+pub(crate) const VERSION: i16 = 7;
+
+/// Sets the creation of those topics going that are not being created yet. `signed` says in whose name.
+pub(crate) fn begin(
+    state: &Arc<BrokerState>,
+    names: Vec<Str>,
+    creatable: impl Fn(&Str) -> CreatableTopic,
+    signed: impl FnOnce(Bytes) -> ForwardRequest,
+) {
+    if names.is_empty() {
+        return;
+    }
+    let names = state.auto_create.claim(names);
+    if names.is_empty() {
+        return;
+    }
+    let timeout = state.config.sockets.request_timeout.as_millis();
+    let request = CreateTopicsRequest {
+        topics: names.iter().map(creatable).collect(),
+        timeout_ms: i32::try_from(timeout).unwrap_or(i32::MAX),
+        validate_only: false,
+    };
+    let Ok(body) = frame::encode_body(&request, VERSION) else {
+        state.auto_create.release(&names);
+        return;
+    };
+    let (request, own) = (signed(body), Arc::clone(state));
+    state.auto_create.spawn(async move {
+        create(&own, request).await;
+        own.auto_create.release(&names);
+    });
+}
+
+/// A request in the broker's own name.
+pub(crate) fn as_broker(body: Bytes) -> ForwardRequest {
+    ForwardRequest {
+        api_key: ApiKey::CreateTopics.to_wire(),
+        api_version: VERSION,
+        body,
+        principal: String::new(),
+        client_host: String::new(),
+        listener: String::new(),
+        client_id: String::new(),
+    }
+}
+
+async fn create(state: &BrokerState, request: ForwardRequest) {
+    let timeout = state.config.sockets.request_timeout;
+    let body = match state.controllers.forward(request, timeout).await {
+        Ok(forwarded) => forwarded.body,
+        Err(error) => return warn!(%error, "topics cannot be created on first use"),
+    };
+    match frame::decode_body::<CreateTopicsResponse>(body, VERSION) {
+        Ok(response) => tell(&response),
+        Err(error) => warn!(%error, "topics cannot be created on first use"),
+    }
+}
+
+fn tell(response: &CreateTopicsResponse) {
+    for topic in &response.topics {
+        match ErrorCode::from_wire(topic.error_code) {
+            Some(ErrorCode::None) => info!(topic = %topic.name, "topic created on first use"),
+            // Another broker or client was faster.
+            Some(ErrorCode::TopicAlreadyExists) => {}
+            _ => warn!(
+                topic = %topic.name,
+                error_code = topic.error_code,
+                reason = topic.error_message.as_deref().unwrap_or_default(),
+                "topic cannot be created on first use"
+            ),
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! What every broker knows of the cluster. One of them tells it, or a dashboard's sum would count it several times.
+
+use metadata::MetadataImage;
+use metrics::names::cluster as names;
+use metrics::{Page, Subject};
+
+use crate::state::BrokerState;
+
+/// Whether this is the broker in service with the lowest id. Without its lease, another one may be that by now.
+pub(super) fn is_told_here(state: &BrokerState, image: &MetadataImage) -> bool {
+    let in_service = image.brokers().filter(|broker| !broker.fenced);
+    in_service.map(|broker| broker.id).min() == Some(state.node_id())
+        && state.lease.is_valid(&*state.clock, &state.metadata_cache)
+}
+
+/// Writes the brokers, and the first `topics_max` topics.
+pub(super) fn write(page: &mut Page<'_>, image: &MetadataImage, topics_max: usize) {
+    let in_service = || image.brokers().filter(|broker| !broker.fenced);
+    page.one(&names::BROKERS, in_service().count());
+    let mut samples = page.family(&names::BROKER_INFO);
+    for broker in in_service() {
+        let first = broker.listeners.first();
+        let address = first.map_or_else(String::new, |it| format!("{}:{}", it.host, it.port));
+        samples.add(&[broker.id.0.into(), address.as_str().into()], true);
+    }
+    let mut topics: Vec<_> = image.topics().take(topics_max).collect();
+    topics.retain(|topic| page.may_see(Subject::Topic(topic.name())));
+    let mut samples = page.family(&names::PARTITIONS);
+    for topic in topics {
+        samples.add(&[(&**topic.name()).into()], topic.partition_count());
+    }
+}

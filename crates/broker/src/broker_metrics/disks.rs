@@ -1,0 +1,39 @@
+//! Log directories, and how their logs were opened.
+
+use metrics::Page;
+use metrics::names::disks as names;
+use storage::disk::Space;
+
+use crate::state::BrokerState;
+
+/// Asks the file systems of the directories that are online.
+pub(super) fn write(state: &BrokerState, page: &mut Page<'_>, log_bytes: u64) {
+    let dirs = state.log_dirs.spaces();
+    let offline = dirs.iter().filter(|(dir, _)| dir.offline.is_some());
+    page.one(&names::OFFLINE_COUNT, offline.count());
+    let mut samples = page.family(&names::OFFLINE);
+    for (dir, _) in &dirs {
+        samples.add(
+            &[(&*dir.path.to_string_lossy()).into()],
+            dir.offline.is_some(),
+        );
+    }
+    let total: fn(Space) -> u64 = |it| it.total_bytes;
+    let usable: fn(Space) -> u64 = |it| it.usable_bytes;
+    for (family, bytes) in [(&names::SIZE, total), (&names::FREE, usable)] {
+        let mut samples = page.family(family);
+        for (dir, space) in &dirs {
+            if let Some(space) = space {
+                samples.add(&[(&*dir.path.to_string_lossy()).into()], bytes(*space));
+            }
+        }
+    }
+    page.one(&names::USED, log_bytes);
+    page.one(&names::FULL, state.disk_space.is_full());
+    let (done, found) = state.log_dirs.opening();
+    page.one(&names::LOGS_FOUND, found);
+    page.one(&names::LOGS_OPENED, done);
+    if let Some(took) = state.metrics.recovery.get() {
+        page.one(&names::RECOVERY_TIME, took.as_secs_f64());
+    }
+}

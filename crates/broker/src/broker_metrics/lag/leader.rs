@@ -1,0 +1,126 @@
+//! The leader's side: where its partitions end, and how old the records at some offsets are.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rpc::lag::{End, Ends, Leader, Position};
+use rpc::replication::Token;
+use storage::LogReader;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use types::{Offset, TimestampMs};
+
+use crate::executor::workers::run_blocking;
+use crate::state::BrokerState;
+
+/// Timestamps that are read for one question. Each is a lookup in an index and a read of the log.
+const TIMESTAMPS_MAX: usize = 500;
+/// No further timestamp is read after this time.
+const READING_MAX: Duration = Duration::from_millis(400);
+/// How long timestamps are waited for, so that a disk that hangs does not cost the coordinator the high watermarks.
+const TIMESTAMPS_WITHIN: Duration = Duration::from_millis(700);
+
+/// Answers the coordinators on other brokers.
+#[derive(Debug)]
+pub(crate) struct OwnEnds(pub(crate) Arc<BrokerState>);
+
+impl Leader for OwnEnds {
+    fn ends(&self, token: Token, positions: Vec<Position>) -> Option<Ends> {
+        let own = self.0.image().broker(self.0.node_id())?.incarnation;
+        let ends = ends(Arc::clone(&self.0), positions);
+        (token == Token::of(own)).then(|| Box::pin(ends) as Ends)
+    }
+}
+
+/// A timestamp to read.
+struct Wanted {
+    /// Its place among the positions.
+    place: usize,
+    lag: i64,
+    offset: Offset,
+    reader: LogReader,
+}
+
+/// One end for each position; none at all if the broker stops.
+///
+/// # Cancel safety
+/// Cancel-safe.
+pub(super) async fn ends(state: Arc<BrokerState>, positions: Vec<Position>) -> Vec<End> {
+    let (lags, own) = (&state.metrics.lags, Arc::clone(&state));
+    let looked = on_thread(&lags.looking, move || high_watermarks(&own, &positions));
+    let (mut ends, wanted) = looked.await.unwrap_or_default();
+    if wanted.is_empty() {
+        return ends;
+    }
+    let (clock, until) = (
+        Arc::clone(&state.clock),
+        state.clock.monotonic() + READING_MAX,
+    );
+    let read = on_thread(&lags.reading, move || {
+        let in_time = wanted.iter().take_while(|_| clock.monotonic() <= until);
+        in_time
+            .map(|it| (it.place, it.timestamp()))
+            .collect::<Vec<_>>()
+    });
+    let read = timeout(TIMESTAMPS_WITHIN, read).await.ok().flatten();
+    for (place, timestamp_ms) in read.unwrap_or_default() {
+        ends[place].timestamp_ms = timestamp_ms;
+    }
+    ends
+}
+
+/// The thread keeps the permit: it goes on when the caller has given up.
+async fn on_thread<T: Send + 'static>(
+    threads: &Arc<Semaphore>,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
+    let permit = Arc::clone(threads).acquire_owned().await.ok()?;
+    let done = run_blocking(move || {
+        let _permit = permit;
+        work()
+    });
+    done.await.ok()
+}
+
+/// Ends without timestamps, and the timestamps to read, those of the largest lags first.
+fn high_watermarks(state: &BrokerState, positions: &[Position]) -> (Vec<End>, Vec<Wanted>) {
+    let mut ends = vec![End::default(); positions.len()];
+    let mut wanted = Vec::new();
+    // Many groups may read a partition whose lock is not free: it is waited for once.
+    let mut seen = HashMap::new();
+    for (place, position) in positions.iter().enumerate() {
+        let end = seen
+            .entry((position.topic_id, position.partition))
+            .or_insert_with(|| {
+                let partition = state.partitions.get(position.topic_id, position.partition);
+                partition
+                    .filter(|it| !state.is_on_failed_disk(it))?
+                    .led_end()
+            });
+        let Some((high_watermark, reader)) = end else {
+            continue;
+        };
+        ends[place].high_watermark = Some(*high_watermark);
+        let lag = high_watermark.saturating_sub(position.offset);
+        if position.wants_timestamp && lag > 0 {
+            wanted.push(Wanted {
+                place,
+                lag,
+                offset: position.offset,
+                reader: reader.clone(),
+            });
+        }
+    }
+    wanted.sort_by_key(|it| Reverse(it.lag));
+    wanted.truncate(TIMESTAMPS_MAX);
+    (ends, wanted)
+}
+
+impl Wanted {
+    /// A log that cannot be read is reported when a consumer fetches from it.
+    fn timestamp(&self) -> Option<TimestampMs> {
+        self.reader.batch_timestamp(self.offset).ok().flatten()
+    }
+}

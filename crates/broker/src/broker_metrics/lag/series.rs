@@ -1,0 +1,76 @@
+//! A measurement as series of `/metrics`.
+
+use metrics::names::groups as names;
+use metrics::{Family, Labels, Page, Subject, Value};
+
+use crate::broker_metrics::lag::{Behind, Measurement, lag_seconds};
+
+/// Writes the groups that the reader may see, with their offsets in the topics that it may see.
+pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measurement) {
+    let mut samples = page.family(&names::COUNT);
+    for (state, count) in &measurement.states {
+        samples.add(&[(*state).into()], *count);
+    }
+    page.one(&names::SHARDS_LOADING, measurement.loading_count);
+
+    let (mut groups, mut topics, mut offsets) = (Vec::new(), Vec::new(), Vec::new());
+    for group in &measurement.groups {
+        if !page.may_see(Subject::Group(&group.id)) {
+            continue;
+        }
+        let (id, first) = ((&*group.id).into(), offsets.len());
+        for of_topic in group
+            .offsets
+            .chunk_by(|a, b| a.position.topic_id == b.position.topic_id)
+        {
+            let topic = &*of_topic[0].position.topic;
+            if page.may_see(Subject::Topic(topic)) {
+                topics.push((Labels::of(&names::LAG_SUM, &[id, topic.into()]), of_topic));
+                let labels =
+                    |index: i32| Labels::of(&names::LAG, &[id, topic.into(), index.into()]);
+                offsets.extend(
+                    of_topic
+                        .iter()
+                        .map(|it| (labels(it.position.partition), it)),
+                );
+            }
+        }
+        let unknown = offsets[first..].iter().filter(|(_, it)| it.lag().is_none());
+        let counts = (group.member_count, unknown.count());
+        groups.push((Labels::of(&names::MEMBERS, &[id]), counts));
+    }
+    rows(page, &names::MEMBERS, &groups, |it| Some(it.0));
+    rows(page, &names::LAG_UNKNOWN, &groups, |it| Some(it.1));
+    // Clients may commit any number.
+    rows(page, &names::OFFSET_SUM, &topics, |all| {
+        all.iter()
+            .map(|it| it.position.offset)
+            .reduce(i64::saturating_add)
+    });
+    rows(page, &names::LAG_SUM, &topics, |all| {
+        all.iter()
+            .filter_map(Behind::lag)
+            .reduce(i64::saturating_add)
+    });
+    rows(page, &names::OFFSET, &offsets, |it| {
+        Some(it.position.offset)
+    });
+    rows(page, &names::LAG, &offsets, |it| it.lag());
+    rows(page, &names::LAG_SECONDS, &offsets, |it| {
+        lag_seconds(it.lag()?, it.waiting_since_ms(), measurement.at_ms)
+    });
+}
+
+fn rows<T, V: Into<Value>>(
+    page: &mut Page<'_>,
+    family: &'static Family,
+    rows: &[(Labels, T)],
+    figure: impl Fn(&T) -> Option<V>,
+) {
+    let mut samples = page.family(family);
+    for (labels, row) in rows {
+        if let Some(value) = figure(row) {
+            samples.add_with(labels, value);
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! One look at every replica of this broker, and the sums of what it finds.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::{MetadataImage, PartitionRegistration, TopicImage};
+use metrics::Page;
+use metrics::names::replicas as names;
+use types::{NodeId, Offset, PartitionIndex};
+
+use crate::partition::LogFigures;
+use crate::partition::traffic::Traffic;
+use crate::state::BrokerState;
+
+/// A partition of which this broker tells.
+#[derive(Debug)]
+pub(super) struct Seen<'a> {
+    pub(super) topic: &'a TopicImage,
+    pub(super) index: PartitionIndex,
+    pub(super) registration: &'a PartitionRegistration,
+    pub(super) min_isr: usize,
+    /// Whether this broker tells of the partition as a whole, and not only of its own log.
+    pub(super) is_told_whole: bool,
+    pub(super) log: Option<LogFigures>,
+    /// Known where this broker leads.
+    pub(super) high_watermark: Option<Offset>,
+}
+
+impl Seen<'_> {
+    pub(super) fn is_under_min_isr(&self) -> bool {
+        self.registration.isr.len() < self.min_isr
+    }
+
+    pub(super) fn is_at_min_isr(&self) -> bool {
+        self.registration.isr.len() == self.min_isr
+    }
+}
+
+/// Replicas that a reassignment is adding do not count, as in Kafka.
+pub(super) fn is_under_replicated(registration: &PartitionRegistration) -> bool {
+    registration.isr.len() < registration.replication_factor()
+}
+
+/// What the look has found, in the order of topics' names.
+#[derive(Debug, Default)]
+pub(super) struct Census<'a> {
+    pub(super) partitions: Vec<Seen<'a>>,
+    /// The topics with a replica here.
+    pub(super) topics: Vec<(&'a TopicImage, Arc<Traffic>)>,
+    replica_count: usize,
+    offline_count: usize,
+    /// By follower: the records that it lacks, and its longest time behind.
+    lags: BTreeMap<NodeId, (i64, Duration)>,
+}
+
+impl<'a> Census<'a> {
+    /// Takes each replica's locks for a moment. With `tells_of_cluster`, partitions without a leader are seen, too.
+    pub(super) fn take(
+        state: &BrokerState,
+        image: &'a MetadataImage,
+        tells_of_cluster: bool,
+    ) -> Self {
+        let (local, now) = (state.node_id(), state.clock.monotonic());
+        let has_failed_disk = state
+            .log_dirs
+            .status()
+            .iter()
+            .any(|dir| dir.offline.is_some());
+        let mut census = Self::default();
+        for topic in image.topics() {
+            // For that number of replicas. Nearly always the same for all partitions, and it costs two lookups.
+            let mut min_isr = (usize::MAX, 0);
+            for (index, registration) in topic.partitions() {
+                let is_here = registration.replicas.contains(&local);
+                let is_told_whole = registration
+                    .leader
+                    .map_or(tells_of_cluster, |it| it == local);
+                if !is_here && !is_told_whole {
+                    continue;
+                }
+                let replica_count = registration.replication_factor();
+                if min_isr.0 != replica_count {
+                    min_isr = (
+                        replica_count,
+                        image.min_insync_replicas(topic.name(), replica_count),
+                    );
+                }
+                let mut seen = Seen {
+                    topic,
+                    index,
+                    registration,
+                    min_isr: min_isr.1,
+                    is_told_whole,
+                    log: None,
+                    high_watermark: None,
+                };
+                if is_here {
+                    census.look_at_replica(state, &mut seen, has_failed_disk, now);
+                }
+                census.partitions.push(seen);
+            }
+        }
+        census
+    }
+
+    fn look_at_replica(
+        &mut self,
+        state: &BrokerState,
+        seen: &mut Seen<'a>,
+        has_failed_disk: bool,
+        now: Duration,
+    ) {
+        self.replica_count += 1;
+        let partition = state.partitions.get(seen.topic.id(), seen.index);
+        let Some(partition) =
+            partition.filter(|it| !has_failed_disk || !state.is_on_failed_disk(it))
+        else {
+            self.offline_count += 1;
+            return;
+        };
+        if self
+            .topics
+            .last()
+            .is_none_or(|(last, _)| last.id() != seen.topic.id())
+        {
+            self.topics
+                .push((seen.topic, Arc::clone(partition.traffic())));
+        }
+        let replica = partition.replica_figures(|follower, progress, leader_end| {
+            let (records, time) = self.lags.entry(follower).or_default();
+            *records += progress
+                .log_end_offset()
+                .map_or(0, |end| (leader_end - end).max(0));
+            *time = now
+                .saturating_sub(progress.behind_since().unwrap_or(now))
+                .max(*time);
+        });
+        let Some(replica) = replica else {
+            return;
+        };
+        self.offline_count += usize::from(replica.is_stopped);
+        let leads = seen.registration.leader == Some(state.node_id());
+        seen.high_watermark = leads.then_some(replica.high_watermark);
+        seen.log = partition.log_figures();
+    }
+
+    /// Bytes in all logs.
+    pub(super) fn log_bytes(&self) -> u64 {
+        let logs = self.partitions.iter().filter_map(|seen| seen.log);
+        logs.map(|log| log.size_bytes).sum()
+    }
+
+    /// How many of the partitions that this broker leads are like that.
+    fn count_led(&self, local: NodeId, is_so: impl Fn(&Seen<'_>) -> bool) -> usize {
+        let all = self.partitions.iter();
+        all.filter(|it| it.registration.leader == Some(local) && is_so(it))
+            .count()
+    }
+
+    pub(super) fn write(&self, state: &BrokerState, page: &mut Page<'_>) {
+        let local = state.node_id();
+        let led = |is_so: fn(&Seen<'_>) -> bool| self.count_led(local, is_so);
+        page.one(&names::PARTITIONS, self.replica_count);
+        page.one(&names::OFFLINE, self.offline_count);
+        page.one(&names::LEADERS, led(|_| true));
+        page.one(
+            &names::UNDER_REPLICATED,
+            led(|it| is_under_replicated(it.registration)),
+        );
+        page.one(&names::UNDER_MIN_ISR, led(|it| it.is_under_min_isr()));
+        page.one(&names::AT_MIN_ISR, led(|it| it.is_at_min_isr()));
+        page.one(
+            &names::REASSIGNING,
+            led(|it| it.registration.is_reassigning()),
+        );
+        let leaderships = &state.metrics.leaderships;
+        page.one(&names::ISR_SHRINKS, leaderships.isr_shrinks.get());
+        page.one(&names::ISR_EXPANDS, leaderships.isr_expands.get());
+        page.one(&names::ELECTED, leaderships.elected.get());
+        let mut samples = page.family(&names::LAG_RECORDS);
+        for (follower, (records, _)) in &self.lags {
+            samples.add(&[follower.0.into()], *records);
+        }
+        let mut samples = page.family(&names::LAG_SECONDS);
+        for (follower, (_, time)) in &self.lags {
+            samples.add(&[follower.0.into()], time.as_secs_f64());
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The broker as a source of `/metrics`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::names::{limits, replicas as replica_names, requests, traffic};
+use metrics::{Labels, Lately, Page, Preparation, Source, Subject};
+use tokio::runtime::{Handle, RuntimeMetrics};
+use tokio::sync::watch;
+
+use super::replicas::Census;
+use super::{cluster, disks, lag, partitions, transactions};
+use crate::broker_metrics::limit;
+use crate::stage::Stage;
+use crate::state::BrokerState;
+
+/// Tells of one broker, as long as it is not dropped.
+#[derive(Debug)]
+pub(crate) struct Scrape {
+    state: Arc<BrokerState>,
+    stage: watch::Receiver<Stage>,
+    /// Of the threads that serve clients.
+    runtime: RuntimeMetrics,
+    busy: Lately<Duration>,
+}
+
+impl Scrape {
+    /// Adds the broker to its registry. To be called on the runtime that serves clients.
+    pub(crate) fn register(state: Arc<BrokerState>, stage: watch::Receiver<Stage>) -> Arc<Self> {
+        let runtime = Handle::current().metrics();
+        let scrape = Arc::new(Self {
+            busy: Lately::new(state.clock.monotonic(), busy_time(&runtime)),
+            state,
+            stage,
+            runtime,
+        });
+        let source = Arc::<Self>::downgrade(&scrape);
+        scrape.state.metrics.registry.add(source);
+        scrape
+    }
+
+    fn write_service(&self, page: &mut Page<'_>) {
+        let (state, now) = (&*self.state, self.state.clock.monotonic());
+        // The numbers of Kafka's `BrokerState`.
+        let stage = match *self.stage.borrow() {
+            Stage::Registering | Stage::ReadingMetadata => 1,
+            Stage::OpeningLogs { .. } | Stage::Fenced => 2,
+            Stage::Serving | Stage::NoRoom => 3,
+            Stage::HandingOver => 6,
+            Stage::ClosingLogs => 7,
+        };
+        page.one(&replica_names::STATE, stage);
+        page.one(&replica_names::FENCED, !state.is_in_service());
+        let busy = busy_time(&self.runtime);
+        let (span, busy_before) = self.busy.earlier(now, &busy);
+        let busy_s = busy.saturating_sub(busy_before).as_secs_f64();
+        let idle = (1.0 - busy_s / span.as_secs_f64().max(1.0)).max(0.0);
+        page.one(&requests::HANDLER_IDLE, idle);
+        page.one(&requests::NETWORK_IDLE, idle);
+        page.one(&requests::DENIED, state.audit.denied_count());
+        page.one(&requests::FETCH_SESSIONS, state.fetch_sessions.len());
+        let cut_short_count = state.response_budget.cut_short_count();
+        page.one(&requests::FETCHES_CUT_SHORT, cut_short_count);
+        state.metrics.requests.write(page, now);
+        let budgets = [
+            ("responses", state.response_budget.used_and_limit_bytes()),
+            (
+                "replication",
+                state.replication.tail_budget.used_and_limit_bytes(),
+            ),
+        ];
+        state.metrics.listeners.write(page, &budgets);
+    }
+}
+
+/// How long a thread of the runtime has worked, on average.
+fn busy_time(runtime: &RuntimeMetrics) -> Duration {
+    let count = runtime.num_workers();
+    let times = (0..count).map(|worker| runtime.worker_total_busy_duration(worker));
+    times.sum::<Duration>() / u32::try_from(count).unwrap_or(u32::MAX)
+}
+
+impl Source for Scrape {
+    fn prepare(&self) -> Option<Preparation> {
+        let state = Arc::clone(&self.state);
+        Some(Box::pin(async move { drop(lag::measure(&state).await) }))
+    }
+
+    fn write(&self, page: &mut Page<'_>) {
+        let state = &*self.state;
+        let image = Arc::clone(&state.image());
+        let topics_max = limit(state.config.metrics.topics_max);
+        let partitions_max = limit(state.config.metrics.partitions_max);
+        self.write_service(page);
+        page.one(&replica_names::METADATA_OFFSET, image.offset());
+
+        let tells_of_cluster = cluster::is_told_here(state, &image);
+        let census = Census::take(state, &image, tells_of_cluster);
+        census.write(state, page);
+        transactions::write(state, page, &census.partitions);
+        disks::write(state, page, census.log_bytes());
+        let mut topic_count = census.topics.len();
+        if tells_of_cluster {
+            cluster::write(page, &image, topics_max);
+            topic_count = image.topic_count();
+        }
+        let mut topics = Vec::new();
+        for (topic, traffic) in census.topics.iter().take(topics_max) {
+            let name: &str = topic.name();
+            if page.may_see(Subject::Topic(name)) {
+                topics.push((Labels::of(&traffic::BYTES_IN, &[name.into()]), &**traffic));
+            }
+        }
+        state.partitions.traffic().write(page, &topics);
+        let (shown, rest) = census
+            .partitions
+            .split_at(partitions_max.min(census.partitions.len()));
+        partitions::write(page, shown);
+
+        let mut left_out = vec![
+            (
+                "raudal.metrics.topics.max",
+                topic_count.saturating_sub(topics_max),
+            ),
+            ("raudal.metrics.partitions.max", rest.len()),
+        ];
+        if let Some(measurement) = state.metrics.lags.fresh(state.clock.monotonic()) {
+            lag::write(page, &measurement);
+            left_out.push(("raudal.metrics.groups.max", measurement.groups_left_out));
+            left_out.push(("raudal.metrics.offsets.max", measurement.offsets_left_out));
+        }
+        let mut samples = page.family(&limits::LEFT_OUT);
+        for (key, count) in left_out {
+            samples.add(&[key.into()], count);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! The subscriptions to client metrics in the metadata, and the clients that follow them.
+
+use std::sync::Arc;
+
+use config::client_metrics::{SUBSCRIPTIONS_MAX, Subscription};
+use config::server::ClientTelemetry;
+use metadata::{Configs, MetadataImage, ResourceKind};
+use parking_lot::Mutex;
+use telemetry::{Clients, Limits, Topics};
+use tracing::warn;
+use types::Clock;
+
+use crate::executor::workers::Workers;
+use crate::metadata_cache::MetadataCache;
+
+/// Pushes that wait to be read. Each may hold `telemetry.max.bytes`.
+const WAITING_PUSHES_MAX: usize = 128;
+
+/// Shared by the metadata observer and all connections.
+#[derive(Debug)]
+pub(crate) struct Subscriptions {
+    pub(crate) clients: Arc<Clients>,
+    /// Reads pushes. They need no permission and count for no quota, so they get one thread, and none that fetches need.
+    pub(crate) reader: Workers,
+    /// What `clients` has got last. Patterns are compiled only when it changes.
+    configs: Mutex<Vec<Configs>>,
+}
+
+impl Subscriptions {
+    pub(crate) fn new(
+        config: &ClientTelemetry,
+        clock: &Arc<dyn Clock>,
+        metadata_cache: &Arc<MetadataCache>,
+    ) -> Self {
+        let limits = Limits {
+            push_bytes: usize::try_from(config.telemetry_max_bytes).unwrap_or(0),
+            series_count: usize::try_from(config.telemetry_max_series).unwrap_or(0),
+        };
+        let topics = Arc::clone(metadata_cache);
+        Self {
+            clients: Arc::new(Clients::new(limits, Arc::clone(clock), topics)),
+            reader: Workers::new("telemetry", 1, WAITING_PUSHES_MAX),
+            configs: Mutex::default(),
+        }
+    }
+
+    /// Whether the cluster has any.
+    pub(crate) fn exist(image: &MetadataImage) -> bool {
+        let mut all = image.config_resources(ResourceKind::ClientMetrics);
+        all.next().is_some()
+    }
+
+    /// Another image is shown to requests.
+    pub(crate) fn on_image(&self, image: &MetadataImage) {
+        let all = || image.config_resources(ResourceKind::ClientMetrics);
+        let mut known = self.configs.lock();
+        if all().map(|(_, configs)| configs).eq(known.iter()) {
+            return;
+        }
+        *known = all().map(|(_, configs)| configs.clone()).collect();
+        drop(known);
+        // Controllers of earlier versions record any number.
+        if let Some((first, _)) = all().nth(SUBSCRIPTIONS_MAX) {
+            warn!(
+                first,
+                "subscriptions to client metrics beyond the limit are ignored"
+            );
+        }
+        let valid = all().take(SUBSCRIPTIONS_MAX).filter_map(|(name, configs)| {
+            let read = Subscription::read(&|key| configs.get(key));
+            read.inspect_err(
+                |error| warn!(name, %error, "a subscription to client metrics is ignored"),
+            )
+            .ok()
+        });
+        self.clients.set_subscriptions(valid.collect());
+    }
+}
+
+impl Topics for MetadataCache {
+    fn behind(&self, label: &str) -> Option<Arc<str>> {
+        let image = self.newest();
+        let topic = image.topic_colliding_with(label)?;
+        Some(Arc::clone(topic.name()))
+    }
+}

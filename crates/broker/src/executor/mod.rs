@@ -1,0 +1,24 @@
+//! The timing wheel, and the thread pools for work that may block on a disk or use much CPU.
+//!
+//! ```text
+//!  threads        how many                               work
+//!  workers        up to 4 per directory, when needed     reads for followers, loading of coordinators
+//!  readers        the same                               reads and searches that clients wait for
+//!  lister         1, started when needed                 `Metadata` responses with thousands of partitions
+//!  registry       1, started when needed                 calls of the schema registry, on the leader of `_schemas`
+//!  validator      up to 2, when needed                   large batches of topics with schema validation
+//!  validator-slow 1, started when needed                 batches that take long to validate
+//!  compressor     up to 8, when needed                   produced batches of topics with a custom compression level
+//!  telemetry      1, started when needed                 reading the metrics that clients push
+//!  flusher        up to 3 per processor, per directory   syncs of durable topics, log start offsets
+//!  cleaner        log.cleaner.threads                    compaction
+//!  housekeeping   one per directory, and one more        flushes, retention, checkpoints, failed disks
+//! ```
+//!
+//! Each kind of work has threads of its own. A disk that hangs keeps its threads, perhaps for good, and compaction
+//! takes minutes; neither may hold up the rest.
+
+pub(crate) mod pacer;
+pub(crate) mod threads;
+pub(crate) mod timers;
+pub(crate) mod workers;

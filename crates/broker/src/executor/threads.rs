@@ -1,0 +1,203 @@
+//! Threads of one kind of work: how they start, what happens if one fails, and how they end.
+
+use std::fmt;
+use std::io;
+use std::ops::ControlFlow;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::thread::{Builder, JoinHandle};
+use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
+use storage::LogDirs;
+use tracing::warn;
+
+use crate::error::BrokerError;
+
+/// Threads that were told to end take this long at most, unless their disk is slow.
+const END_MAX: Duration = Duration::from_secs(3);
+/// The longest pause: the clock may jump.
+const PAUSE_MAX: Duration = Duration::from_hours(1);
+
+/// The threads of one kind of work.
+#[derive(Debug)]
+pub(crate) struct Threads {
+    kind: &'static str,
+    threads_max: usize,
+    running: Mutex<Vec<JoinHandle<()>>>,
+}
+
+impl Threads {
+    pub(crate) fn new(kind: &'static str, threads_max: usize) -> Self {
+        Self {
+            kind,
+            threads_max,
+            running: Mutex::default(),
+        }
+    }
+
+    /// Starts another thread, unless there are enough. `work` gets its number: 0 for the first one.
+    ///
+    /// # Errors
+    /// If the system cannot start a thread.
+    pub(crate) fn start(&self, work: impl FnOnce(usize) + Send + 'static) -> io::Result<()> {
+        let mut running = self.running.lock();
+        let number = running.len();
+        if number < self.threads_max {
+            let thread = Builder::new().name(format!("{}-{number}", self.kind));
+            running.push(thread.spawn(move || work(number))?);
+        }
+        Ok(())
+    }
+
+    /// The same for work that the broker cannot do without: an error or a panic is reported.
+    ///
+    /// # Errors
+    /// If the system cannot start a thread.
+    pub(crate) fn start_essential(
+        &self,
+        on_failure: &OnFailure,
+        work: impl FnOnce(usize) -> Result<(), BrokerError> + Send + 'static,
+    ) -> io::Result<()> {
+        let (kind, on_failure) = (self.kind, on_failure.clone());
+        self.start(move |number| {
+            let panicked = |_panic| Err(BrokerError::Panicked(kind));
+            let done = catch_unwind(AssertUnwindSafe(|| work(number)));
+            if let Err(error) = done.unwrap_or_else(panicked) {
+                on_failure.report(error);
+            }
+        })
+    }
+
+    /// How many threads have not ended.
+    pub(crate) fn count(&self) -> usize {
+        let mut running = self.running.lock();
+        running.retain(|thread| !thread.is_finished());
+        running.len()
+    }
+
+    /// Takes the threads, to be waited for with [`join`].
+    pub(crate) fn take(&self) -> Vec<JoinHandle<()>> {
+        std::mem::take(&mut *self.running.lock())
+    }
+}
+
+type Report = Box<dyn FnOnce(BrokerError) + Send>;
+
+/// Called with the first failure of the threads that share it.
+#[derive(Clone)]
+pub(crate) struct OnFailure(Arc<Mutex<Option<Report>>>);
+
+impl OnFailure {
+    pub(crate) fn new(report: impl FnOnce(BrokerError) + Send + 'static) -> Self {
+        let report: Report = Box::new(report);
+        Self(Arc::new(Mutex::new(Some(report))))
+    }
+
+    fn report(&self, error: BrokerError) {
+        let report = self.0.lock().take();
+        if let Some(report) = report {
+            report(error);
+        }
+    }
+}
+
+impl fmt::Debug for OnFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("OnFailure")
+    }
+}
+
+/// Tells threads to end, also while they pause.
+#[derive(Debug, Default)]
+pub(crate) struct StopSignal {
+    is_stopped: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl StopSignal {
+    pub(crate) fn stop(&self) {
+        *self.is_stopped.lock() = true;
+        self.changed.notify_all();
+    }
+
+    /// Waits for that long, or until stopped. Returns whether to go on.
+    pub(crate) fn wait(&self, pause: Duration) -> ControlFlow<()> {
+        let mut is_stopped = self.is_stopped.lock();
+        if !*is_stopped && !pause.is_zero() {
+            self.changed.wait_for(&mut is_stopped, pause.min(PAUSE_MAX));
+        }
+        match *is_stopped {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        }
+    }
+}
+
+/// Waits until the threads have ended, which were told to. If a log directory is offline, threads that have not ended
+/// after a few seconds wait for its disk, perhaps for good. They are left behind, so that the logs on the other disks
+/// can be closed.
+pub(crate) fn join(threads: Vec<JoinHandle<()>>, log_dirs: &LogDirs) {
+    let has_failed_disk = || log_dirs.status().iter().any(|dir| dir.offline.is_some());
+    if !join_unless(threads, END_MAX, has_failed_disk) {
+        warn!("threads that wait for a failed disk are left behind");
+    }
+}
+
+/// Returns whether all threads have ended. Calls `gives_up` after each interval.
+fn join_unless(
+    threads: Vec<JoinHandle<()>>,
+    interval: Duration,
+    gives_up: impl Fn() -> bool,
+) -> bool {
+    let (ending, ended) = channel::<()>();
+    let join_all = move || {
+        for thread in threads {
+            // A panic was reported when it happened.
+            drop(thread.join());
+        }
+        drop(ending);
+    };
+    if let Err(error) = Builder::new().name("join".to_owned()).spawn(join_all) {
+        warn!(%error, "the end of other threads is not waited for");
+    }
+    while ended.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
+        if gives_up() {
+            return false;
+        }
+    }
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::thread::spawn;
+
+    use super::*;
+
+    #[test]
+    fn a_thread_that_does_not_end_is_waited_for_until_its_disk_is_given_up() {
+        let (release, held) = channel::<()>();
+        let hanging = spawn(move || {
+            held.recv().expect_err("dropped");
+        });
+        let looks = Cell::new(0);
+        let fails_later = || {
+            looks.set(looks.get() + 1);
+            looks.get() == 3
+        };
+        assert!(!join_unless(vec![hanging], Duration::ZERO, fails_later));
+        assert_eq!(looks.get(), 3);
+        drop(release);
+    }
+
+    #[test]
+    fn threads_that_end_are_waited_for() {
+        let (sender, receiver) = channel();
+        let ends = spawn(move || sender.send(7).expect("received"));
+        assert!(join_unless(vec![ends], Duration::ZERO, || false));
+        assert_eq!(receiver.try_recv(), Ok(7));
+    }
+}

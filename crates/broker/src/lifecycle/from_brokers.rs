@@ -1,0 +1,49 @@
+//! Serves what other brokers ask about transactions and schemas.
+
+use std::sync::Arc;
+
+use protocol::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
+use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
+use protocol::{ApiKey, Message, frame};
+use rpc::requests::{Handler, Request, Response, Token};
+
+use crate::coordinators::transaction::{add_batched, find_by_id, write_requested};
+use crate::schema_registry;
+use crate::state::BrokerState;
+
+/// The requests of brokers, which have shown this broker's token: no rule about clients applies to them.
+#[derive(Debug)]
+pub(crate) struct FromBrokers(pub(crate) Arc<BrokerState>);
+
+impl Handler for FromBrokers {
+    fn admits(&self, token: Token) -> bool {
+        let image = self.0.image();
+        let own = image.broker(self.0.node_id());
+        own.is_some_and(|broker| token == Token::of(broker.incarnation))
+    }
+
+    fn handle(&self, request: Request) -> Response {
+        let state = &self.0;
+        match ApiKey::from_wire(request.api_key) {
+            Some(ApiKey::AddPartitionsToTxn) => serve(request, |it: AddPartitionsToTxnRequest| {
+                add_batched(state, it, &find_by_id)
+            }),
+            Some(ApiKey::WriteTxnMarkers) => serve(request, |it: WriteTxnMarkersRequest| {
+                write_requested(state, it)
+            }),
+            None if request.api_key == schema_registry::API_KEY => {
+                Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
+            }
+            _ => Box::pin(std::future::ready(None)),
+        }
+    }
+}
+
+fn serve<R: Message, F>(request: Request, start: impl FnOnce(R) -> F) -> Response
+where
+    F: Future<Output: Message> + Send + 'static,
+{
+    let version = request.version;
+    let started = frame::decode_body(request.body, version).ok().map(start);
+    Box::pin(async move { frame::encode_body(&started?.await, version).ok() })
+}

@@ -1,0 +1,57 @@
+//! The broker's [`replication::Lease`], which every thread may ask.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use replication::Heard;
+use types::{Clock, Offset};
+
+use crate::metadata_cache::MetadataCache;
+
+/// Whether this broker may still tell what it knows. Shared; as long as it may, that costs one atomic read.
+#[derive(Debug)]
+pub(crate) struct Lease {
+    /// Until when `lease` holds, in nanoseconds of [`Clock::uptime`]. Written under its lock only.
+    until: AtomicU64,
+    lease: Mutex<replication::Lease>,
+}
+
+impl Default for Lease {
+    fn default() -> Self {
+        Self {
+            until: AtomicU64::new(u64::MAX),
+            lease: Mutex::default(),
+        }
+    }
+}
+
+impl Lease {
+    /// A heartbeat was answered. `image_offset`: how far this broker knows the metadata.
+    pub(crate) fn on_answer(&self, heard: Heard, image_offset: Offset) {
+        self.change(|lease| lease.on_answer(heard, image_offset));
+    }
+
+    /// Others may lead in this broker's place from now on.
+    pub(crate) fn end(&self) {
+        self.change(replication::Lease::end);
+    }
+
+    /// Whether what this broker knows is surely not out of date.
+    pub(crate) fn is_valid(&self, clock: &dyn Clock, metadata_cache: &MetadataCache) -> bool {
+        let now = clock.uptime();
+        nanos(now) < self.until.load(Ordering::Relaxed)
+            || self.change(|lease| lease.holds(now, metadata_cache.newest().offset()))
+    }
+
+    fn change<T>(&self, act: impl FnOnce(&mut replication::Lease) -> T) -> T {
+        let mut lease = self.lease.lock();
+        let result = act(&mut lease);
+        self.until.store(nanos(lease.until()), Ordering::Relaxed);
+        result
+    }
+}
+
+fn nanos(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,78 @@
+//! What the cluster has decided, as far as this broker knows, and waiting for more.
+
+pub(crate) mod configs;
+pub(crate) mod lease;
+pub(crate) mod recently_lost;
+pub(crate) mod topic_listings;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::{ArcSwap, ArcSwapOption, Guard};
+use metadata::{MetadataImage, MetadataOffset};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+/// The newest metadata image. Shared by all parts of the broker.
+#[derive(Debug)]
+pub(crate) struct MetadataCache {
+    image: ArcSwap<MetadataImage>,
+    /// The next one, while partitions take it up.
+    coming: ArcSwapOption<MetadataImage>,
+    /// Follows `image`.
+    offset: watch::Sender<MetadataOffset>,
+}
+
+impl Default for MetadataCache {
+    fn default() -> Self {
+        let empty = MetadataImage::empty();
+        Self {
+            offset: watch::Sender::new(empty.offset()),
+            image: ArcSwap::from_pointee(empty),
+            coming: ArcSwapOption::empty(),
+        }
+    }
+}
+
+impl MetadataCache {
+    /// The newest image. Take it once per request: two calls may see two images.
+    pub(crate) fn newest(&self) -> Guard<Arc<MetadataImage>> {
+        self.image.load()
+    }
+
+    /// At least as new as what any partition has taken up: for an answer that sends a client elsewhere, since the
+    /// partition hears of another leader before the newest image is shown.
+    pub(crate) fn coming(&self) -> Arc<MetadataImage> {
+        self.coming
+            .load_full()
+            .unwrap_or_else(|| self.image.load_full())
+    }
+
+    /// Partitions begin to take up an image that is shown later.
+    pub(crate) fn announce(&self, image: Arc<MetadataImage>) {
+        self.coming.store(Some(image));
+    }
+
+    /// Shows another image.
+    pub(crate) fn publish(&self, image: Arc<MetadataImage>) {
+        let offset = image.offset();
+        self.image.store(image);
+        self.coming.store(None);
+        self.offset.send_replace(offset);
+    }
+
+    /// The offset of the newest image, as it changes.
+    pub(crate) fn offsets(&self) -> watch::Receiver<MetadataOffset> {
+        self.offset.subscribe()
+    }
+
+    /// Waits until the newest image has reached that offset. Returns whether it did in time.
+    ///
+    /// # Cancel safety
+    /// Cancel-safe.
+    pub(crate) async fn wait_for(&self, offset: MetadataOffset, deadline: Duration) -> bool {
+        let mut offsets = self.offsets();
+        let reached = offsets.wait_for(|known| *known >= offset);
+        matches!(timeout(deadline, reached).await, Ok(Ok(_)))
+    }
+}

@@ -1,0 +1,99 @@
+//! Looking after replicas in trouble: see [`crate::partition::failed_partitions`].
+
+use std::time::Duration;
+
+use metadata::{MetadataImage, PartitionRegistration, TopicImage};
+use types::PartitionIndex;
+
+use super::apply::TakingUp;
+use crate::partition::EpochWrite;
+use crate::partition::failed_partitions::RetryState;
+use crate::replica::ChangedPartitions;
+use crate::state::BrokerState;
+
+impl BrokerState {
+    /// Tries again to open and lead the partitions in trouble. Where that fails for five seconds, the controller is asked
+    /// for another leader. To be called about once a second; may wait for the disk.
+    pub(crate) fn retry_failed_partitions(&self) {
+        if self.failed_partitions.is_empty() {
+            return;
+        }
+        let _applying = self.applying.lock();
+        // Not the one before that lock: its decisions may be outdated by now.
+        let image = self.image();
+        let now = self.clock.monotonic();
+        let mut touched = ChangedPartitions::default();
+        for (partition, mut trouble) in self.failed_partitions.take() {
+            let (topic_id, index) = partition;
+            let Some(topic) = image.topic_by_id(topic_id) else {
+                continue;
+            };
+            let registration = topic.partition(index);
+            let Some(known) = registration.filter(|it| it.replicas.contains(&self.node_id()))
+            else {
+                continue;
+            };
+            if self.is_well(&image, topic, index, &mut trouble, now, &mut touched) {
+                continue;
+            }
+            if known.leader == Some(self.node_id()) {
+                let leader = self.partitions.get(topic_id, index);
+                let is_due = match leader.is_some_and(|it| it.leads_with_missing()) {
+                    true => self.is_dispensable(&image, topic, known) && trouble.may_hand_over(now),
+                    false => trouble.is_overdue(now),
+                };
+                if is_due {
+                    self.replication.isr.give_up(partition);
+                }
+            } else {
+                trouble.on_other_leader();
+            }
+            self.failed_partitions.put_back(partition, trouble);
+        }
+        touched.tell(&self.replication.peers);
+    }
+
+    /// Whether writes with `acks=all` go on while this broker's replica is copied anew.
+    fn is_dispensable(
+        &self,
+        image: &MetadataImage,
+        topic: &TopicImage,
+        known: &PartitionRegistration,
+    ) -> bool {
+        let others = known.isr.iter().filter(|node| **node != self.node_id());
+        let others = others.filter(|node| image.is_replica_live(known, **node));
+        let min_isr = image.min_insync_replicas(topic.name(), known.replicas.len());
+        others.count() >= min_isr.max(1)
+    }
+
+    /// Tries again. Returns whether there is nothing more to be done.
+    fn is_well(
+        &self,
+        image: &MetadataImage,
+        topic: &TopicImage,
+        index: PartitionIndex,
+        trouble: &mut RetryState,
+        now: Duration,
+        touched: &mut ChangedPartitions,
+    ) -> bool {
+        let partition = || self.partitions.get(topic.id(), index);
+        let tries = match partition() {
+            None => trouble.may_open(now),
+            Some(it) if self.is_on_failed_disk(&it) => return true,
+            // While another leader may be there already, this one must not begin.
+            Some(it) => it.is_waiting_to_lead() && !it.stands_aside(),
+        };
+        if tries {
+            let taking_up = TakingUp {
+                settings: &|| self.topic_settings(image, topic.name()),
+                epoch_write: EpochWrite::AtOnce,
+            };
+            self.assign_partition(image, topic, index, taking_up, touched);
+        }
+        match partition() {
+            Some(it) => it.check_health(),
+            // Of one whose disk has failed the controller knows.
+            None => tries && !self.failed_partitions.has((topic.id(), index)),
+        }
+    }
+}

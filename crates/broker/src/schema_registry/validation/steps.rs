@@ -1,0 +1,204 @@
+//! The ways to a verdict, the cheapest first.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use registry::{Bundle, Call, Reply};
+use schemas::Budget;
+use schemas::wire::SchemaId;
+use tracing::{info, warn};
+
+use super::batch::{Cause, Sent, Stop, Unvalidated};
+use super::validator::{KNOWN_BYTES_MAX, Known};
+use crate::executor::workers::Workers;
+use crate::partition::DECOMPRESSED_BYTES_MAX;
+use crate::schema_registry;
+use crate::state::BrokerState;
+
+/// For all batches of a request on a thread that serves clients: about a millisecond.
+pub(crate) const INLINE_STEPS: usize = 30_000;
+const INLINE_BYTES_MAX: usize = 256 << 10;
+/// For one batch on the threads that all large batches share: about a quarter of a second.
+pub(super) const SHARED_STEPS: usize = 8_000_000;
+/// For all batches of a request. By then its producer has given up on it, at the default `request.timeout.ms`.
+pub(crate) const CHECK_WITHIN: Duration = Duration::from_secs(30);
+/// So long after a version was deleted, records may still name it.
+const FRESH_FOR: Duration = Duration::from_secs(10);
+/// For a schema that is not known; below the 30 s that producers wait.
+const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+/// For one that is known. Without an answer it serves for another while.
+const REFRESH_WITHIN: Duration = Duration::from_millis(500);
+/// Different schemas in one batch.
+const IDS_MAX: usize = 1000;
+
+type Verdict = Result<(), Unvalidated>;
+type SchemaLookup = Arc<dyn Fn(&BrokerState, &Sent, SchemaId) -> Option<Arc<Known>> + Send + Sync>;
+
+/// The verdict, if it takes little work and no question.
+pub(crate) fn at_once(state: &BrokerState, sent: &Sent, budget: &mut Budget) -> Option<Verdict> {
+    // Decompression is paid for in advance, at a usual ratio.
+    budget.spend(sent.records.len() / 8).ok()?;
+    let bytes_max = (sent.records.len() * 16).min(INLINE_BYTES_MAX);
+    match sent.check(&|id| fresh(state, sent, id), bytes_max, budget, &|| false) {
+        Ok(()) => Some(Ok(())),
+        Err(stop) => (stop.cause == Cause::Invalid).then(|| Err(sent.refuse(stop))),
+    }
+}
+
+/// The verdict, whatever it takes. `is_answering` turns false when the registry is silent, so that the further batches of
+/// a request do not wait for it again. `deadline` is on the monotonic clock.
+pub(crate) async fn in_full(
+    state: &Arc<BrokerState>,
+    sent: Sent,
+    is_answering: &mut bool,
+    deadline: Duration,
+) -> Verdict {
+    let Err(stop) = check(state, &sent, Arc::new(fresh), deadline).await? else {
+        return Ok(());
+    };
+    let ids = on_thread(state, &sent, |_, sent| match stop.cause {
+        Cause::Unregistered => Ok(sent.ids(DECOMPRESSED_BYTES_MAX, IDS_MAX + 1)),
+        _ => Err(sent.refuse(stop)),
+    });
+    let ids = ids.await??;
+    let (mut known, mut size_bytes) = (HashMap::new(), 0);
+    for id in ids {
+        let Some(found) = fetch(state, &sent, id, is_answering).await? else {
+            break;
+        };
+        size_bytes += found.size_bytes();
+        if known.len() == IDS_MAX || size_bytes > KNOWN_BYTES_MAX {
+            return Err(Unvalidated::Record(
+                0,
+                "The batch names too many schemas.".to_owned(),
+            ));
+        }
+        known.insert(id, found);
+    }
+    let fetched = move |_: &BrokerState, _: &Sent, id: SchemaId| known.get(&id).cloned();
+    match check(state, &sent, Arc::new(fetched), deadline).await? {
+        Ok(()) => Ok(()),
+        Err(stop) if stop.cause == Cause::Unregistered && !*is_answering => {
+            Err(Unvalidated::Unanswered)
+        }
+        Err(stop) => Err(on_thread(state, &sent, |_, sent| sent.refuse(stop)).await?),
+    }
+}
+
+/// Checks a batch on the shared threads. If their budget runs out, it starts over on the thread for costly batches, where
+/// only the deadline ends it. Waiting batches are not kept decompressed, which bounds the memory.
+async fn check(
+    state: &Arc<BrokerState>,
+    sent: &Sent,
+    lookup: SchemaLookup,
+    deadline: Duration,
+) -> Result<Result<(), Stop>, Unvalidated> {
+    let validator = &state.validator;
+    let attempts = [
+        (&validator.threads, SHARED_STEPS),
+        (&validator.costly_thread, usize::MAX),
+    ];
+    for (workers, steps) in attempts {
+        let lookup = Arc::clone(&lookup);
+        let attempt = on_workers(workers, state, sent, move |state, sent, is_wanted| {
+            let is_over = || !is_wanted() || state.clock.monotonic() >= deadline;
+            // A budget ends the attempt soon enough, and reading the clock takes as long as checking a small record.
+            let is_cancelled = || steps == usize::MAX && is_over();
+            let (known, mut budget) = (|id| lookup(state, sent, id), Budget::new(steps));
+            (!is_over())
+                .then(|| sent.check(&known, DECOMPRESSED_BYTES_MAX, &mut budget, &is_cancelled))
+        });
+        match attempt.await? {
+            None => break,
+            Some(Err(stop)) if stop.cause == Cause::Unfinished => {}
+            Some(checked) => return Ok(checked),
+        }
+    }
+    Err(Unvalidated::TimedOut)
+}
+
+fn fresh(state: &BrokerState, sent: &Sent, id: SchemaId) -> Option<Arc<Known>> {
+    let known = state.validator.get(sent.context(), id);
+    known.filter(|it| state.clock.monotonic() < it.asked_at + FRESH_FOR)
+}
+
+/// Asks the registry. `None`: it has no such schema.
+async fn fetch(
+    state: &Arc<BrokerState>,
+    sent: &Sent,
+    id: SchemaId,
+    is_answering: &mut bool,
+) -> Result<Option<Arc<Known>>, Unvalidated> {
+    let former = state.validator.get(sent.context(), id);
+    let call = Call::new(
+        "GET",
+        &["contexts", sent.context(), "v1", "bundles", &id.to_string()],
+    );
+    let within = if former.is_some() {
+        REFRESH_WITHIN
+    } else {
+        ANSWER_WITHIN
+    };
+    let reply = match *is_answering {
+        true => schema_registry::for_validation(state, call, within).await,
+        false => None,
+    };
+    let learning = on_thread(state, sent, move |state, sent| {
+        let reply = reply.and_then(|it| serde_json::from_slice::<Reply>(&it).ok());
+        let reply = reply.filter(|it| it.status < 500);
+        let is_answered = reply.is_some();
+        let bundle = match reply {
+            Some(reply) => serde_json::from_value(reply.body).ok().map(Arc::new),
+            None => Some(Arc::clone(
+                &former.as_ref().ok_or(Unvalidated::Unanswered)?.bundle,
+            )),
+        };
+        let known =
+            bundle.map(|it| Arc::new(learn(id, it, former.as_deref(), state.clock.monotonic())));
+        state.validator.set(sent.context(), id, known.clone());
+        Ok((known, is_answered))
+    });
+    let learned = learning.await?;
+    *is_answering &= learned.as_ref().is_ok_and(|(_, is_answered)| *is_answered);
+    learned.map(|(known, _)| known)
+}
+
+fn learn(id: SchemaId, bundle: Arc<Bundle>, former: Option<&Known>, asked_at: Duration) -> Known {
+    if bundle.is_encoded && former.is_none() {
+        info!(%id, "a schema has encoding rules; its records are checked by their id alone");
+    }
+    let schema = match former.filter(|it| it.bundle.has_schema_of(&bundle)) {
+        Some(former) => former.schema.clone(),
+        None => (bundle.parse().map(Arc::new))
+            .inspect_err(|error| warn!(%id, %error, "a schema cannot be parsed; its records are checked by their id alone"))
+            .ok(),
+    };
+    Known {
+        bundle,
+        schema,
+        asked_at,
+    }
+}
+
+async fn on_thread<T: Send + 'static>(
+    state: &Arc<BrokerState>,
+    sent: &Sent,
+    job: impl FnOnce(&BrokerState, &Sent) -> T + Send + 'static,
+) -> Result<T, Unvalidated> {
+    let threads = &state.validator.threads;
+    on_workers(threads, state, sent, |state, sent, _| job(state, sent)).await
+}
+
+/// The job's last argument tells whether its result is still awaited.
+async fn on_workers<T: Send + 'static>(
+    workers: &Workers,
+    state: &Arc<BrokerState>,
+    sent: &Sent,
+    job: impl FnOnce(&BrokerState, &Sent, &dyn Fn() -> bool) -> T + Send + 'static,
+) -> Result<T, Unvalidated> {
+    let (own, sent) = (Arc::clone(state), sent.clone());
+    let done = workers.run_if_wanted(move |is_wanted| job(&own, &sent, is_wanted));
+    let done = done.map_err(|_busy| Unvalidated::Unanswered)?.await;
+    done.map_err(|_panic| Unvalidated::Record(0, "The broker has failed to check it.".to_owned()))
+}

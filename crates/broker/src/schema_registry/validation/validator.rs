@@ -1,0 +1,116 @@
+//! The schemas that this broker has got from the registry, and its threads for large batches.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use parking_lot::RwLock;
+use registry::Bundle;
+use schemas::Schema;
+use schemas::wire::SchemaId;
+
+use crate::executor::workers::Workers;
+
+/// Of all parsed schemas. Beyond it all are forgotten, and those in use are fetched again.
+pub(super) const KNOWN_BYTES_MAX: usize = 128 << 20;
+const THREADS_MAX: usize = 2;
+/// One for each connection that waits.
+const JOBS_MAX: usize = 65_536;
+
+/// A schema as the registry has told it.
+#[derive(Debug)]
+pub(super) struct Known {
+    pub(super) bundle: Arc<Bundle>,
+    /// `None` if another registry has stored what this one does not parse.
+    pub(super) schema: Option<Arc<Schema>>,
+    /// Monotonic.
+    pub(super) asked_at: Duration,
+}
+
+impl Known {
+    pub(super) fn size_bytes(&self) -> usize {
+        let subjects = self.bundle.subjects.iter().map(|it| it.len() + 64);
+        1024 + subjects.sum::<usize>() + self.schema.as_ref().map_or(0, |it| it.size_bytes())
+    }
+}
+
+/// Shared. Its lock is held for a lookup only.
+#[derive(Debug)]
+pub(crate) struct Validator {
+    is_needed: AtomicBool,
+    known: RwLock<Remembered>,
+    pub(super) threads: Workers,
+    /// For batches that have used up their budget on [`Validator::threads`].
+    pub(super) costly_thread: Workers,
+}
+
+#[derive(Debug, Default)]
+struct Remembered {
+    by_context: HashMap<String, HashMap<SchemaId, Arc<Known>>>,
+    size_bytes: usize,
+}
+
+impl Default for Validator {
+    fn default() -> Self {
+        Self {
+            is_needed: AtomicBool::new(false),
+            known: RwLock::default(),
+            threads: Workers::new("validator", THREADS_MAX, JOBS_MAX),
+            costly_thread: Workers::new("validator-slow", 1, JOBS_MAX),
+        }
+    }
+}
+
+impl Validator {
+    /// Whether a topic of this broker has ever had validation. Until then a request pays for nothing but this question.
+    pub(crate) fn is_needed(&self) -> bool {
+        self.is_needed.load(Ordering::Acquire)
+    }
+
+    /// Call it before a partition gets such settings.
+    pub(crate) fn on_validating_topic(&self) {
+        self.is_needed.store(true, Ordering::Release);
+    }
+
+    /// Has its threads end, and returns them to be waited for.
+    pub(crate) fn stop(&self) -> Vec<JoinHandle<()>> {
+        let mut threads = self.threads.stop();
+        threads.extend(self.costly_thread.stop());
+        threads
+    }
+
+    pub(super) fn get(&self, context: &str, id: SchemaId) -> Option<Arc<Known>> {
+        self.known.read().by_context.get(context)?.get(&id).cloned()
+    }
+
+    /// Stands in for a response of the registry.
+    #[cfg(test)]
+    pub(crate) fn remember(&self, id: i32, bundle: Bundle, asked_at: Duration) {
+        let known = Known {
+            schema: bundle.parse().ok().map(Arc::new),
+            bundle: Arc::new(bundle),
+            asked_at,
+        };
+        self.set("", SchemaId::Number(id), Some(Arc::new(known)));
+    }
+
+    /// `None` forgets the id.
+    pub(super) fn set(&self, context: &str, id: SchemaId, new: Option<Arc<Known>>) {
+        let size_bytes = new.as_ref().map_or(0, |it| it.size_bytes());
+        let mut known = self.known.write();
+        let forgotten =
+            (known.size_bytes + size_bytes > KNOWN_BYTES_MAX).then(|| std::mem::take(&mut *known));
+        let by_id = known.by_context.entry(context.to_owned()).or_default();
+        let former = match new {
+            Some(new) => by_id.insert(id, new),
+            None => by_id.remove(&id),
+        };
+        known.size_bytes += size_bytes;
+        known.size_bytes -= former.as_ref().map_or(0, |it| it.size_bytes());
+        // Freeing schemas takes time, and other threads wait for the lock.
+        drop(known);
+        drop((forgotten, former));
+    }
+}
