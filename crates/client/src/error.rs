@@ -289,6 +289,32 @@ impl Error {
     }
 }
 
+/// A setting that is not accepted.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SettingError {
+    /// The key is unknown.
+    #[error("unknown client setting {0:?}")]
+    UnknownKey(String),
+    /// The value has the wrong type or is out of range.
+    #[error("{key}={value:?}: expected {expected}")]
+    BadValue {
+        /// The key.
+        key: String,
+        /// The value given.
+        value: String,
+        /// A description of valid values.
+        expected: &'static str,
+    },
+    /// A valid setting of Kafka that this version does not support.
+    #[error("{key}={value}: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")]
+    NotYet {
+        /// The key.
+        key: String,
+        /// The value given.
+        value: String,
+    },
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

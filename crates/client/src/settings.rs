@@ -5,7 +5,9 @@ use std::time::Duration;
 use protocol::records::Compression;
 
 use crate::group::{Assignor, GroupConfig, GroupProtocol};
-use crate::{Acks, Address, Config, ConsumerConfig, IsolationLevel, ProducerConfig, Reset};
+use crate::{
+    Acks, Address, Config, ConsumerConfig, IsolationLevel, ProducerConfig, Reset, SettingError,
+};
 
 /// Encryption and logins have settings of their own, which [`Settings`] has no place for.
 const OF_SECURITY: &str = "PLAINTEXT here; TLS and SASL are configured through client::Security";
@@ -23,32 +25,6 @@ pub struct Settings {
     pub consumer: ConsumerConfig,
     /// Being a member of a group.
     pub group: GroupConfig,
-}
-
-/// A setting that is not accepted.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum SettingError {
-    /// The key is unknown.
-    #[error("unknown client setting {0:?}")]
-    UnknownKey(String),
-    /// The value has the wrong type or is out of range.
-    #[error("{key}={value:?}: expected {expected}")]
-    BadValue {
-        /// The key.
-        key: String,
-        /// The value given.
-        value: String,
-        /// A description of valid values.
-        expected: &'static str,
-    },
-    /// A valid setting of Kafka that this version does not support.
-    #[error("{key}={value}: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")]
-    NotYet {
-        /// The key.
-        key: String,
-        /// The value given.
-        value: String,
-    },
 }
 
 impl Settings {
