@@ -12,8 +12,7 @@ use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
 use types::PartitionIndex;
 
-/// The topic that keeps groups and their offsets.
-pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub use types::OFFSETS_TOPIC;
 
 /// Where the groups of a cluster are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

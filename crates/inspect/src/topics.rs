@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::metadata::Topic;
 use client::{Client, Error, Result};
 use tokio::time::Instant;
-use types::{SCHEMAS_TOPIC, TopicPartition};
+use types::{InternalTopic, TopicPartition};
 
 /// How long a broker may take to show a change that the controller has made.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);
@@ -15,10 +15,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// Whether the cluster keeps the topic for itself. This includes the schema registry's topic, which Kafka's protocol does
 /// not mark as internal.
 pub fn is_internal(name: &str) -> bool {
-    matches!(
-        name,
-        "__consumer_offsets" | "__transaction_state" | "__share_group_state" | SCHEMAS_TOPIC
-    )
+    InternalTopic::named(name).is_some()
 }
 
 /// Waits until a broker shows the topic in the wanted state, so that the next command sees it. `None` means that the

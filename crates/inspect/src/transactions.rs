@@ -9,12 +9,10 @@ use std::time::Duration;
 
 use client::admin::{ActiveProducer, TransactionDescription, TransactionFilter};
 use client::{Admin, Error, Result};
-use types::{ErrorCode, Offset, ProducerId, TimestampMs, TopicPartition};
+use types::{ErrorCode, Offset, ProducerId, TRANSACTIONS_TOPIC, TimestampMs, TopicPartition};
 
 /// Kafka's default of `transaction.max.timeout.ms`. No coordinator keeps a transaction open for longer.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
-
-const STATE_TOPIC: &str = "__transaction_state";
 
 /// No rule names this id, so a user who may describe it may describe ids in general. Rules for single ids may still hide
 /// them.
@@ -201,7 +199,9 @@ impl Search<'_> {
 /// Leader and leader epoch of each partition of `__transaction_state`; empty if that topic does not exist. `None` if a
 /// partition has no leader, or the brokers do not tell.
 async fn coordinators(admin: &Admin) -> Option<Vec<(i32, i32)>> {
-    let described = admin.describe_topics(&[STATE_TOPIC.to_owned()]).await;
+    let described = admin
+        .describe_topics(&[TRANSACTIONS_TOPIC.to_owned()])
+        .await;
     match described.ok()?.pop()?.1 {
         Ok(topic) => {
             let leaders = topic.partitions.iter();

@@ -8,7 +8,7 @@ use client::admin::{CommittedOffset, GroupFilter, GroupType, ListedGroup, NewOff
 use client::metadata::Cluster;
 use client::{IsolationLevel, OffsetSpec};
 use tokio::time::{Instant, sleep};
-use types::{ErrorCode, Offset, TopicPartition};
+use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition};
 
 use crate::anchors::{Anchor, Anchors, Found, Run};
 use crate::board::Board;
@@ -17,8 +17,6 @@ use crate::journal::{self, Past, Pen};
 use crate::settings::Choice;
 use crate::{Error, Pair, Result, Side, translate};
 
-/// The leader of each partition of this topic is the coordinator of some groups.
-pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// How often the groups are listed while coordinators move between brokers.
 const LISTINGS_MAX: usize = 3;
 

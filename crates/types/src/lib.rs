@@ -15,6 +15,7 @@ pub mod clock;
 mod epochs;
 mod error_code;
 mod ids;
+mod internal_topics;
 mod uuid;
 
 pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};
@@ -23,10 +24,10 @@ pub use error_code::ErrorCode;
 pub use ids::{
     DirectoryId, NodeId, PartitionIndex, ProducerId, ProducerIdAndEpoch, TopicId, TopicPartition,
 };
+pub use internal_topics::{
+    InternalTopic, OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, is_internal_topic,
+};
 pub use uuid::{ParseUuidError, Uuid};
-
-/// The topic that keeps the state of the schema registry.
-pub const SCHEMAS_TOPIC: &str = "_schemas";
 
 /// Position of a record in a partition. Zero for the first record ever appended, never negative in
 /// a log; negative values on the wire are Kafka's sentinels and are translated where they are read.

@@ -21,11 +21,10 @@ use protocol::messages::delete_records::{
 use security::acl::Operation;
 use tokio::time::timeout;
 use tracing::warn;
-use types::{ErrorCode, NodeId, Offset};
+use types::{ErrorCode, NodeId, Offset, is_internal_topic};
 
 use super::Ctx;
 use super::lookup::{self, TopicRef};
-use super::view::is_internal;
 use crate::executor::timers::{Deadline, Expire};
 use crate::partition::{DeleteFailure, DeletionWait, Partition, WaitsThere};
 use crate::state::BrokerState;
@@ -244,7 +243,7 @@ impl Deletion<'_> {
         if !self.ctx.may_with_topic(Operation::Delete, topic) {
             return Err(ErrorCode::TopicAuthorizationFailed);
         }
-        if is_internal(topic) {
+        if is_internal_topic(topic) {
             return Err(ErrorCode::InvalidTopicException);
         }
         let partition = lookup::find(self.ctx.state, self.image, TopicRef::Name(topic), index)?;

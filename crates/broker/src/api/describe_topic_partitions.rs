@@ -9,10 +9,10 @@ use protocol::messages::describe_topic_partitions::{
     Cursor, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
     DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
-use types::{ErrorCode, PartitionIndex};
+use types::{ErrorCode, PartitionIndex, is_internal_topic};
 
 use super::Ctx;
-use super::view::{View, is_internal, missing, numbers, operations};
+use super::view::{View, missing, numbers, operations};
 
 pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeTopicPartitionsRequest) -> Reply {
     let image = ctx.image();
@@ -144,7 +144,7 @@ impl Page<'_> {
                 error_code: ErrorCode::None.to_wire(),
                 name: Some(topic.name().as_ref().into()),
                 topic_id: topic.id().0,
-                is_internal: is_internal(topic.name()),
+                is_internal: is_internal_topic(topic.name()),
                 partitions,
                 topic_authorized_operations: operations::with_topic(
                     true,
@@ -174,7 +174,7 @@ impl Page<'_> {
         let topic = DescribeTopicPartitionsResponseTopic {
             error_code: code.to_wire(),
             name: Some(name.into()),
-            is_internal: is_internal(name),
+            is_internal: is_internal_topic(name),
             topic_authorized_operations: operations,
             ..DescribeTopicPartitionsResponseTopic::default()
         };

@@ -19,9 +19,9 @@ use protocol::{EncodeError, Str};
 use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
 use tokio::time::Instant;
 use tracing::error;
-use types::{ErrorCode, NodeId, TopicId, Uuid};
+use types::{ErrorCode, NodeId, TopicId, Uuid, is_internal_topic};
 
-use super::view::{View, is_internal, missing, name_problem, numbers, operations};
+use super::view::{View, missing, name_problem, numbers, operations};
 use super::{Ctx, Responder, auto_create};
 use crate::access::ClientIdentity;
 use crate::metadata_cache::topic_listings::{Form, OfImage};
@@ -293,7 +293,7 @@ impl Listing<'_> {
                 }
                 .to_wire(),
                 name: Some(name.into()),
-                is_internal: self.version >= 1 && is_internal(name),
+                is_internal: self.version >= 1 && is_internal_topic(name),
                 topic_authorized_operations: operations::with_topic(asked, self.view.guard, name),
                 ..MetadataResponseTopic::default()
             }))
@@ -335,7 +335,7 @@ impl Listing<'_> {
             error_code: ErrorCode::None.to_wire(),
             name: Some(name.as_ref().into()),
             topic_id: topic.id().0,
-            is_internal: self.version >= 1 && is_internal(name),
+            is_internal: self.version >= 1 && is_internal_topic(name),
             partitions: partitions.collect(),
             topic_authorized_operations: operations,
         }
@@ -384,7 +384,7 @@ fn creatable(view: View<'_>, request: &MetadataRequest) -> Vec<Str> {
         .filter_map(|it| it.name.as_ref());
     let is_creatable = |name: &&Str| {
         view.image.topic(name).is_none()
-            && !is_internal(name)
+            && !is_internal_topic(name)
             && name_problem(name).is_none()
             && view.may_see(name)
             && may_create(view.guard, name)

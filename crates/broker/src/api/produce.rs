@@ -20,12 +20,11 @@ use protocol::messages::produce::{
     ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
 use security::acl::{Operation, ResourceKind};
-use types::{ErrorCode, TimestampMs};
+use types::{ErrorCode, TimestampMs, is_internal_topic};
 
 use super::Ctx;
 use super::hints::Hints;
 use super::lookup::{self, TopicRef};
-use super::view::is_internal;
 use crate::partition::{Appended, Partition};
 use failure::Failure;
 use naming::topic_ref;
@@ -182,7 +181,7 @@ impl Produce<'_> {
         }
         let image = self.ctx.image();
         let partition = lookup::find(self.ctx.state, &image, topic, data.index)?;
-        if is_internal(&partition.topic_partition().topic) {
+        if is_internal_topic(&partition.topic_partition().topic) {
             return Err(ErrorCode::InvalidTopicException.into());
         }
         // One piece, as it came: no copy.

@@ -115,14 +115,6 @@ pub(super) fn numbers(nodes: &[NodeId]) -> Vec<i32> {
     nodes.iter().map(|node| node.0).collect()
 }
 
-/// Topics that the cluster keeps for itself.
-pub(super) fn is_internal(name: &str) -> bool {
-    matches!(
-        name,
-        "__consumer_offsets" | "__transaction_state" | "__share_group_state"
-    )
-}
-
 /// The code for a topic that does not exist: its name may be one that cannot.
 pub(super) fn missing(name: &str) -> ErrorCode {
     if name_problem(name).is_some() {

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use protocol::Str;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
-use types::{NodeId, PartitionIndex};
+use types::{NodeId, OFFSETS_TOPIC, PartitionIndex, is_internal_topic};
 
 use super::placement::{self, AssignmentRefusal};
-use super::topic_name::is_internal;
 use super::{Answers, Decision, Settings};
 
 /// Why no partitions are added to a topic.
@@ -121,10 +120,10 @@ fn grow(
     let topic = image.topic(&request.name);
     let topic = topic.ok_or_else(|| Refusal::UnknownTopic(request.name.clone()))?;
     let added = added_count(topic, request)?;
-    if is_internal(topic.name()) {
+    if is_internal_topic(topic.name()) {
         return Err(Refusal::Internal(request.name.clone()));
     }
-    let offsets = image.topic("__consumer_offsets").into_iter();
+    let offsets = image.topic(OFFSETS_TOPIC).into_iter();
     if (offsets.flat_map(TopicImage::partitions)).any(|(_, partition)| partition.awaits_logs()) {
         return Err(Refusal::OffsetsNotRecovered);
     }

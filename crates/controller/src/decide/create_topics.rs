@@ -8,12 +8,12 @@ use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use types::{NodeId, PartitionIndex, TopicId};
+use types::{NodeId, PartitionIndex, TopicId, is_internal_topic};
 
 use super::effective::topic_configs;
 use super::fields::{id_bytes, new_uuid};
 use super::placement::{self, AssignmentRefusal};
-use super::topic_name::{INTERNAL_REPLICATION_FACTOR, is_internal};
+use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{Answers, Decision, InvalidName, Settings, check_topic_name, new_keys};
 
 /// Kafka's own metadata log. It is no topic in the image, and a topic must not have its name.
@@ -246,7 +246,7 @@ fn automatic(
 ) -> Result<Vec<Vec<NodeId>>, Refusal> {
     let factor = match topic.replication_factor {
         // A small cluster starts with fewer replicas. More are added when there are more brokers.
-        -1 if is_internal(&topic.name) => {
+        -1 if is_internal_topic(&topic.name) => {
             let live = image.brokers().filter(|broker| broker.is_live());
             let factor = live.count().clamp(1, INTERNAL_REPLICATION_FACTOR);
             i16::try_from(factor).unwrap_or(1)

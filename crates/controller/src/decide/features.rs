@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use metadata::feature::{Feature, RAUDAL_VERSION, RaudalVersion, feature};
 use metadata::{MetadataImage, SupportedLevels, v1};
 use protocol::Str;
-use types::{NodeId, PartitionIndex};
+use types::{NodeId, OFFSETS_TOPIC, PartitionIndex};
 
 use super::Decision;
 
@@ -227,7 +227,7 @@ fn check(
     }
     if known.name == RAUDAL_VERSION
         && RaudalVersion::moves_groups(current, level)
-        && let Some(topic) = image.topic("__consumer_offsets")
+        && let Some(topic) = image.topic(OFFSETS_TOPIC)
     {
         let offline = topic.partitions().filter(|(_, it)| !it.is_online());
         let offline: Vec<_> = offline.map(|(index, _)| index).collect();

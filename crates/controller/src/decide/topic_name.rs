@@ -48,15 +48,6 @@ pub fn check_topic_name(name: &str) -> Result<(), InvalidName> {
 /// The number of replicas of an internal topic, once there are enough brokers.
 pub(super) const INTERNAL_REPLICATION_FACTOR: usize = 3;
 
-/// Whether brokers keep their own data in the topic. Such a topic must never lose a record, whatever the
-/// configuration says.
-pub(super) fn is_internal(name: &str) -> bool {
-    matches!(
-        name,
-        "__consumer_offsets" | "__transaction_state" | "__share_group_state"
-    )
-}
-
 /// The name as it appears in an error message: shortened if it is very long.
 fn shortened(name: &str) -> String {
     const SHOWN_CHARS: usize = LEN_MAX + 1;

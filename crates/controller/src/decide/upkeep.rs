@@ -5,13 +5,13 @@ use metadata::feature::RaudalVersion;
 use metadata::{
     MetadataImage, MetadataRecord, PartitionRegistration, ResourceKind, TopicImage, derive,
 };
-use types::{PartitionIndex, SCHEMAS_TOPIC, TopicId};
+use types::{PartitionIndex, SCHEMAS_TOPIC, TopicId, is_internal_topic};
 
 use super::elect_leaders::{preferred, unclean};
 use super::partition_change::{change, unclean_change};
 use super::placement;
 use super::reassignments::grown;
-use super::topic_name::{INTERNAL_REPLICATION_FACTOR, is_internal};
+use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{LogReports, Settings};
 
 /// How many partitions one round changes at most. The next round continues.
@@ -54,7 +54,7 @@ pub fn grow_internal_topics(
 ) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     let has_schemas = RaudalVersion::of(image).has_schemas();
-    let grows = |name: &str| is_internal(name) || (has_schemas && name == SCHEMAS_TOPIC);
+    let grows = |name: &str| is_internal_topic(name) || (has_schemas && name == SCHEMAS_TOPIC);
     for topic in image.topics().filter(|topic| grows(topic.name())) {
         for (index, partition) in topic.partitions() {
             let is_small = partition.replicas.len() < INTERNAL_REPLICATION_FACTOR;
@@ -91,7 +91,7 @@ pub fn elect_unclean(
         .is_some_and(is_true);
     let may = |topic: &TopicImage| {
         let own = image.config(ResourceKind::Topic, topic.name(), UNCLEAN);
-        own.map_or(all, is_true) && !is_internal(topic.name())
+        own.map_or(all, is_true) && !is_internal_topic(topic.name())
     };
     let mut records = Vec::new();
     let may_be_missing = !reports.are_complete(image);

@@ -44,8 +44,7 @@ pub use table::{Filter, Table};
 use metadata::{MetadataImage, PartitionRegistration};
 use types::PartitionIndex;
 
-/// The topic that keeps transactional ids.
-pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+pub use types::TRANSACTIONS_TOPIC;
 
 /// The partition that keeps the id, as Kafka chooses it; `None` while the topic does not exist.
 #[must_use]

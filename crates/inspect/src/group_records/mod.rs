@@ -26,9 +26,6 @@ use serde_json::{Map, Value, json};
 use time::time;
 pub use transaction::decode_transaction;
 
-/// The topic in which coordinators store groups.
-pub const TOPIC: &str = "__consumer_offsets";
-
 /// A decoded record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Decoded {

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use client::admin::{GroupDescription, GroupFilter, ListedGroup};
 use client::{IsolationLevel, OffsetSpec, Result};
 use futures_util::future::{join, join_all};
-use types::TopicPartition;
+use types::{OFFSETS_TOPIC, TopicPartition};
 
 use super::standing::{Committed, Standing, committed, read, standing, uncommitted};
-use crate::group_records::TOPIC;
 use crate::survey::{ANSWER_WITHIN, Survey};
 
 type ByGroup<T> = BTreeMap<String, Result<T>>;
@@ -17,10 +16,10 @@ impl Survey {
     /// The groups of all brokers that answer, by id.
     pub async fn groups(&self) -> Vec<ListedGroup> {
         // The groups of a partition without a leader are in no broker's list.
-        let stored = self.cluster().topics.get(TOPIC);
+        let stored = self.cluster().topics.get(OFFSETS_TOPIC);
         for partition in stored.into_iter().flat_map(|topic| &topic.partitions) {
             if !partition.has_leader() {
-                self.note_replicas_down(&TopicPartition::new(TOPIC, partition.index));
+                self.note_replicas_down(&TopicPartition::new(OFFSETS_TOPIC, partition.index));
             }
         }
         let all = GroupFilter::default();

@@ -5,19 +5,15 @@ use std::collections::BTreeSet;
 
 use client::admin::{GroupType, NewTopic};
 use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read, Write};
-use types::{SCHEMAS_TOPIC, TopicPartition};
+use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, TopicPartition};
 
 use super::copies::{self, Positions};
 use super::ledger::MigrationLedger;
 use super::snapshot::SourceSnapshot;
 use super::{Migration, access, gate, settings};
-use crate::groups::{self, OFFSETS_TOPIC, offline_partitions};
+use crate::groups::{self, offline_partitions};
 use crate::topics::{self, Listed, PlannedTopic, configs};
 use crate::{Result, Side, acls, journal};
-
-/// The leaders of its partitions are the transaction coordinators. One that is offline may have written only some markers of
-/// a transaction, for example those of the records and not that of the offsets.
-const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// The result of looking at both clusters.
 #[derive(Clone, Debug, Default)]
@@ -137,6 +133,8 @@ impl Migration {
         let is_online = of_topics.is_none();
         let problems = [
             (source, of_topics),
+            // An offline transaction coordinator may have written only some markers of a transaction, for example
+            // those of the records and not that of the offsets.
             (source, offline_partitions(&here, [TRANSACTIONS_TOPIC])),
             (
                 target,

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use client::consumer::ConsumerRecord;
 use inspect::group_records::{self, Decoded};
 use serde::Serialize;
+use types::OFFSETS_TOPIC;
 use utoipa::ToSchema;
 
 use super::field::{RecordField, beginning};
@@ -118,7 +119,7 @@ impl ShownRecord {
 
 /// What a record of an internal topic means; `None` for other records, and for those that cannot be decoded.
 pub(super) fn meaning(record: &ConsumerRecord) -> Option<Decoded> {
-    if *record.topic != *group_records::TOPIC {
+    if *record.topic != *OFFSETS_TOPIC {
         return None;
     }
     group_records::decode(record.key.as_ref()?, record.value.as_ref()).ok()?
@@ -189,7 +190,7 @@ pub(super) mod tests {
     #[test]
     fn only_records_of_the_coordinators_topic_are_decoded() {
         let key = |topic| ShownRecord::new(&record(topic, COMMIT), Length::SHORT).key;
-        let decoded = key(group_records::TOPIC).expect("a key");
+        let decoded = key(OFFSETS_TOPIC).expect("a key");
         let wanted = r#"{"type":"OffsetCommit","group":"g","topic":"t","partition":2}"#;
         assert_eq!((decoded.kind, &*decoded.text), (FieldKind::Decoded, wanted));
         assert_eq!(key("t").expect("a key").kind, FieldKind::Binary);

@@ -10,11 +10,10 @@ use protocol::messages::produce::{PartitionProduceData, ProduceRequest};
 use protocol::records::BatchHeader;
 use replication::PartitionKey;
 use security::acl::Operation;
-use types::ProducerIdAndEpoch;
+use types::{ProducerIdAndEpoch, is_internal_topic};
 
 use super::naming::topic_ref;
 use crate::api::transaction::are_served;
-use crate::api::view::is_internal;
 use crate::api::{Ctx, lookup};
 use crate::coordinators::transaction::{PendingVerification, VerificationError};
 use crate::partition::{Partition, VerificationGuard};
@@ -109,7 +108,7 @@ fn transactional_batches(
         for data in &topic.partition_data {
             if let Some(header) = transactional_header(data)
                 && let Ok(partition) = lookup::find(ctx.state, &image, topic_ref, data.index)
-                && !is_internal(&partition.topic_partition().topic)
+                && !is_internal_topic(&partition.topic_partition().topic)
             {
                 batches.push((partition, header));
             }

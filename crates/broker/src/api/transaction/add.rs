@@ -7,10 +7,9 @@ use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
 };
 use security::acl::{Operation, ResourceKind};
-use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
+use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, is_internal_topic};
 
 use super::{IDS_MAX, PARTITIONS_MAX, may_produce, to_wire};
-use crate::api::view::is_internal;
 use crate::api::{Ctx, auto_create};
 use crate::coordinators::group::{OFFSETS_TOPIC, partition_of};
 use crate::coordinators::transaction::{Addition, add_batched, find_by_name};
@@ -56,7 +55,7 @@ fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
     if let Err(code) = may_produce(ctx, &addition.id) {
         return ctx.respond(&response(addition.refused(code)));
     }
-    let asked = addition.ask(ctx.state, &|image, topic| match !is_internal(topic)
+    let asked = addition.ask(ctx.state, &|image, topic| match !is_internal_topic(topic)
         && ctx.may_with_topic(Operation::Write, topic)
     {
         true => find_by_name(image, topic),

@@ -2,16 +2,13 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use types::ErrorCode;
+use types::{ErrorCode, InternalTopic};
 
 use crate::complete;
 use crate::context::Context;
 use crate::failure::Result;
 use crate::items::{self, Item};
 use crate::topics;
-
-/// The topic with the committed offsets of all groups.
-const OFFSETS: &str = "__consumer_offsets";
 
 /// Delete topics and all their records.
 #[derive(Debug, Args)]
@@ -42,20 +39,7 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
         }
         return items::finish(context, "TOPIC", &items);
     }
-    let plural = if delete.topics.len() == 1 {
-        "topic"
-    } else {
-        "topics"
-    };
-    // `__consumer_offsets` is named with its content, since deleting it affects all groups.
-    let loss = match delete.topics.iter().any(|name| name == OFFSETS) {
-        true => " and the committed offsets of all consumer groups in this cluster",
-        false => " with all records",
-    };
-    let names = delete.topics.join(", ");
-    context
-        .confirm(&format!("delete {plural} {names}{loss}"))
-        .await?;
+    context.confirm(&confirmation(&delete.topics)).await?;
     let mut items = Vec::new();
     for (name, result) in admin.delete_topics(&delete.topics).await? {
         items.push(match result {
@@ -73,6 +57,43 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     items::finish(context, "TOPIC", &items)
 }
 
+/// The action to confirm. For internal topics it says what is lost, since that affects all clients of the cluster.
+fn confirmation(topics: &[String]) -> String {
+    let noun = if topics.len() == 1 { "topic" } else { "topics" };
+    let names = topics.join(", ");
+    let internal = topics.iter().filter_map(|name| InternalTopic::named(name));
+    let contents: Vec<_> = internal.map(|topic| topic.contents).collect();
+    if contents.is_empty() {
+        format!("delete {noun} {names} with all records")
+    } else {
+        let contents = contents.join(" and ");
+        format!("delete {noun} {names} and {contents} in this cluster")
+    }
+}
+
 fn is_absent(code: Option<ErrorCode>) -> bool {
     code == Some(ErrorCode::UnknownTopicOrPartition)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_confirmation_says_what_is_lost_with_an_internal_topic() {
+        assert_eq!(
+            confirmation(&["orders".into()]),
+            "delete topic orders with all records"
+        );
+        assert_eq!(
+            confirmation(&["orders".into(), "__consumer_offsets".into()]),
+            "delete topics orders, __consumer_offsets and the committed offsets of all consumer \
+             groups in this cluster"
+        );
+        assert_eq!(
+            confirmation(&["__transaction_state".into(), "_schemas".into()]),
+            "delete topics __transaction_state, _schemas and the state of all transactions and \
+             all registered schemas in this cluster"
+        );
+    }
 }

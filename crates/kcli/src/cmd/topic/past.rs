@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use client::Admin;
 use client::admin::{ConfigEntry, ConfigSource, PartitionDetail, TopicDetail};
 use inspect::timeline::{self, PastTopic, TopicAt};
-use types::TimestampMs;
+use types::{TimestampMs, is_internal_topic};
 
 use crate::failure::{Failure, Result};
 use crate::output::note;
@@ -82,11 +82,31 @@ fn convert(name: &str, past: PastTopic) -> Past {
         topic: TopicDetail {
             name: name.to_owned(),
             id: past.id.parse().unwrap_or_default(),
-            is_internal: name == "__consumer_offsets",
+            is_internal: is_internal_topic(name),
             partitions: partitions.collect(),
         },
         configs: configs.collect(),
         min_isr: past.min_isr,
         adding,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_past_topic_is_internal_if_metadata_responses_flag_it() {
+        let past = PastTopic {
+            id: String::new(),
+            min_isr: None,
+            configs: BTreeMap::new(),
+            partitions: Vec::new(),
+        };
+        let is_internal = |name| convert(name, past.clone()).topic.is_internal;
+        assert!(is_internal("__consumer_offsets"));
+        assert!(is_internal("__transaction_state"));
+        assert!(!is_internal("_schemas"));
+        assert!(!is_internal("orders"));
     }
 }
