@@ -187,7 +187,8 @@ impl<'p> Reader<'p> {
         if issuer.is_some() || self.value(ANY_ISSUER)? == Some(Value::Boolean(true)) {
             return Ok(issuer);
         }
-        let reason = "any issuer with one of the keys could let clients in";
+        let reason = "without an issuer check, tokens of any issuer that uses one of these keys \
+             would be accepted";
         let remedy = format!(
             "set it to the expected issuer (iss claim), such as https://id.example.com, or set \
              {ANY_ISSUER}=true"

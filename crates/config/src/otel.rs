@@ -105,7 +105,7 @@ fn endpoint(address: &str) -> Result<Uri, Problem> {
         _ => Some(uri),
     });
     whole.ok_or_else(|| {
-        let reason = "it is no address that begins with http:// or https://";
+        let reason = "it is not an http:// or https:// URL";
         let remedy = "set it to a URL such as http://collector:4318/v1/metrics";
         Problem::new(ENDPOINT, Some(address), reason, remedy)
     })

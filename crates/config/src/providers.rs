@@ -202,8 +202,8 @@ fn read_provider(
 
 fn read_pattern(key: &str, text: &str) -> Result<Regex, Problem> {
     Regex::new(&format!("^(?:{text})$")).map_err(|_error| {
-        let reason = "is no regular expression that this version understands";
-        Problem::new(key, Some(text), reason, "correct or remove it")
+        let reason = "is not a supported regular expression";
+        Problem::new(key, Some(text), reason, "correct it, or remove it")
     })
 }
 
@@ -219,7 +219,7 @@ fn read_paths(
         let real = path.is_absolute().then(|| system.real_path(path));
         real.flatten().ok_or_else(|| {
             let reason = format!("{item} is not an absolute path, or does not exist");
-            Problem::new(&key, Some(&text), reason, "correct or remove it")
+            Problem::new(&key, Some(&text), reason, "correct it, or remove it")
         })
     };
     items(&text).map(read).collect()
@@ -303,7 +303,7 @@ impl Provider {
         };
         match self {
             Self::Environment { .. } if !path.is_empty() => {
-                let reason = "variables of the environment have no path".to_owned();
+                let reason = "an environment variable placeholder cannot have a path".to_owned();
                 Err((reason, "write it as ${provider:VARIABLE}".to_owned()))
             }
             Self::Environment { allowed } => {

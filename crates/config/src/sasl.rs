@@ -195,7 +195,7 @@ pub fn plain_users(
     );
     let text = of_listener::text(properties, listener, &own);
     let Some(text) = text.or_else(|| of_listener::text(properties, listener, JAAS)) else {
-        let reason = "listener has PLAIN, and no user has a password";
+        let reason = "the listener enables PLAIN, but no user has a password";
         return Err(Problem::new(&key, None, reason, remedy));
     };
     // The value has passwords.

@@ -415,7 +415,7 @@ mod tests {
         let file = Properties::parse(line).expect("a properties text");
         let warning = |cluster| outvoted_min_insync_replicas(&file, cluster);
         assert_eq!(warning(Some("3")), None);
-        assert!(warning(Some("2")).expect("another").contains("which is 2;"));
+        assert!(warning(Some("2")).expect("another").contains("value is 2;"));
         assert!(warning(None).expect("another").contains("rounded up"));
         assert_eq!(outvoted_min_insync_replicas(&Properties::new(), None), None);
     }

@@ -70,7 +70,7 @@ fn values_that_are_not_found_are_refused_with_key_reason_and_remedy() {
             rack("${env:NO}"),
             "broker.rack=${env:NO}: the environment variable NO is not set",
         ),
-        (rack("${env:a:HOST}"), "have no path"),
+        (rack("${env:a:HOST}"), "cannot have a path"),
         (
             rack("${vault:x}"),
             "there is no config provider named vault",

@@ -37,7 +37,7 @@ pub(super) fn read(
         return Ok(None);
     };
     if !CLASSES.contains(&class) {
-        let reason = "classes cannot be loaded, and this is not the authorizer that is built in";
+        let reason = "this is not the built-in authorizer, and Java classes cannot be loaded";
         let remedy = format!(
             "write {}, or remove the key to run without authorization",
             CLASSES[0]

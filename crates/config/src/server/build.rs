@@ -189,12 +189,12 @@ fn listeners_like(advertised: Option<&str>) -> Option<String> {
 fn read_node_id(reader: &Reader<'_>) -> Result<NodeId, Problem> {
     let remedy = "give each node of the cluster a unique ID of 0 or greater";
     let Some(text) = reader.text(NODE_ID) else {
-        let reason = "a node of a quorum needs a number";
+        let reason = "every node of a KRaft cluster needs an ID";
         return Err(Problem::new(NODE_ID, None, reason, remedy));
     };
     let id: i32 = reader.read(NODE_ID);
     if id < 0 {
-        let reason = "a node's number is 0 or more";
+        let reason = "a node ID cannot be negative";
         return Err(Problem::new(NODE_ID, Some(text), reason, remedy));
     }
     if reader.read::<i32>(BROKER_ID) != id {
@@ -220,7 +220,7 @@ fn check_quorum(
         return Err(Problem::new(BOOTSTRAP, None, reason, remedy));
     }
     if !is_lone && controller_names.is_empty() {
-        let reason = "nothing says on which listener controllers talk";
+        let reason = "this node needs the name of the controller listener";
         let remedy = "set it to CONTROLLER";
         return Err(Problem::new(CONTROLLER_NAMES, None, reason, remedy));
     }
@@ -311,7 +311,7 @@ fn read_log_dirs(reader: &Reader<'_>) -> Result<Vec<PathBuf>, Problem> {
     for dir in &dirs {
         let path = PathBuf::from(dir);
         if dir.is_empty() || paths.contains(&path) {
-            let reason = "a directory is empty or stands here twice";
+            let reason = "a directory is empty or is listed twice";
             let remedy = "list each directory only once";
             return Err(Problem::new(key, Some(&dirs.join(",")), reason, remedy));
         }

@@ -80,8 +80,14 @@ pub(super) fn check(properties: &Properties) -> Findings {
         .iter()
         .filter(|(name, text)| is_secured && is_security_key_without_effect(name, text));
     findings.problems.extend(ignored.map(|(name, text)| {
-        let reason = "it decides who is trusted or who a client is, and classes and providers cannot be loaded";
-        Problem::new(name, Some(text), reason, "remove it to use the built-in behaviour")
+        let reason = "this class or provider affects authentication, and Java classes and \
+             providers cannot be loaded";
+        Problem::new(
+            name,
+            Some(text),
+            reason,
+            "remove it to use the built-in behaviour",
+        )
     }));
     for (name, line) in properties.cut_short() {
         let message = format!(
@@ -234,14 +240,15 @@ fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> Problem {
     let value = Some(if is_secret { "[hidden]" } else { text });
     // A single node with such a variable starts without ZooKeeper.
     if properties.variable(name).is_some() {
-        let reason = "there is no ZooKeeper here, by which this node could find the others";
+        let reason =
+            "there is no ZooKeeper mode, so this node cannot use ZooKeeper to find the other nodes";
         let remedy = "give each node KAFKA_NODE_ID, KAFKA_PROCESS_ROLES=broker,controller, \
                       KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER, a listener CONTROLLER://:9093 and \
                       KAFKA_CONTROLLER_QUORUM_VOTERS=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093 in place of \
                       KAFKA_ZOOKEEPER_CONNECT";
         return Problem::new(name, value, reason, remedy);
     }
-    let reason = "there is no ZooKeeper here: the controllers keep the metadata themselves";
+    let reason = "there is no ZooKeeper mode: the KRaft controllers store the metadata";
     let mut remedy = "remove the zookeeper.* keys".to_owned();
     let has_quorum = KRAFT_KEYS.iter().any(|key| properties.get(key).is_some());
     if name == "zookeeper.connect" && !has_quorum {
@@ -261,6 +268,6 @@ fn remedy_for(name: &str) -> String {
         Some(default) if !default.is_empty() => {
             format!("correct it, or remove it to use the default, {default}")
         }
-        _ => "correct or remove it".to_owned(),
+        _ => "correct it, or remove it".to_owned(),
     }
 }

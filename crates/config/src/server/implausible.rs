@@ -48,7 +48,7 @@ pub(super) fn check(properties: &Properties) -> impl Iterator<Item = Warning> {
         let key = table::key(Scope::Broker, name)?;
         let value = Value::parse(key.kind(), text).ok()?;
         let reason = why_implausible(name, &value)?;
-        let message = format!("{}: {reason}; correct or remove it", text.trim());
+        let message = format!("{}: {reason}; correct it, or remove it", text.trim());
         Some(Warning::new(name, message))
     })
 }

@@ -208,7 +208,7 @@ fn check_roles(
         return wrong(reason, "add one, for example PLAINTEXT://:9092");
     }
     if roles.broker && !roles.controller && !controller.is_empty() {
-        let reason = "a node that is only a broker cannot listen as a controller";
+        let reason = "a node without the controller role cannot have a controller listener";
         let remedy = "remove the names in controller.listener.names from listeners";
         return wrong(reason, remedy);
     }

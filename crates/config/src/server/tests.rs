@@ -221,10 +221,19 @@ fn invisible_characters_are_named_without_the_value() {
             "log.dirs",
             "the value contains the invisible character U+200C",
         ),
-        ("broker.rack", "U+0096"),
-        ("ssl.keystore.password", "U+200B"),
+        (
+            "broker.rack",
+            "the value contains the invisible character U+0096",
+        ),
+        (
+            "ssl.keystore.password",
+            "the value contains the invisible character U+200B",
+        ),
         ("node.id", "the key contains the invisible character U+200B"),
-        ("num.partitions", "U+00A0"),
+        (
+            "num.partitions",
+            "the key contains the invisible character U+00A0",
+        ),
         (
             "group.max.size",
             "line 7: the final backslash is followed by a space",

@@ -171,7 +171,8 @@ impl Gate {
             Some(ApiKey::ApiVersions) => Entry::Pass(frame),
             _ if principal.is_none() => Entry::Refused(None, self.hint()),
             _ if visitor.is_over() => {
-                let reason = "its session is over (connections.max.reauth.ms, or its token), and it did not log in again";
+                let reason = "its session expired (connections.max.reauth.ms, or its token), and \
+                     it did not re-authenticate";
                 Entry::Refused(None, reason.to_owned())
             }
             _ => Entry::Pass(frame),
@@ -205,7 +206,7 @@ impl Gate {
     ) -> Entry {
         // Each login costs the server some work, and a failed one has to end the connection.
         if visitor.login.is_some() {
-            let reason = "it began another login before the first one was complete";
+            let reason = "it started a second SASL exchange before the first was complete";
             return Entry::Refused(None, reason.to_owned());
         }
         let offered = self.mechanisms.iter().map(|it| Str::from_static(it.name()));

@@ -110,7 +110,8 @@ fn trusted_by_system(settings: &Settings) -> Result<TrustedCertificates, Invalid
     };
     let certificates = rustls_native_certs::load_native_certs().certs;
     TrustedCertificates::new(&certificates, signatures).ok_or_else(|| {
-        let reason = "is not set, and this system trusts no issuer: name a file with the issuer's certificate";
+        let reason = "is not set, and this system has no trusted CA certificates: set it to a \
+             file with the CA certificate";
         Invalid::new("ssl.truststore.location", reason)
     })
 }

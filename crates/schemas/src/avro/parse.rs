@@ -377,7 +377,7 @@ fn symbols(object: &Object) -> Result<Symbols> {
 fn check_name(name: &str) -> Result<()> {
     let is_valid = name.starts_with(|it: char| it == '_' || it.is_alphabetic())
         && name.chars().all(|it| it == '_' || it.is_alphanumeric());
-    let reason = "a name has letters, digits and _, and does not begin with a digit";
+    let reason = "a name must consist of letters, digits and _, and must not begin with a digit";
     is_valid
         .then_some(())
         .ok_or_else(|| Error::invalid(reason).within(name))

@@ -52,7 +52,7 @@ fn mistakes_are_named_with_their_place() {
         ),
         (
             r#"{"type":"record","name":"1R","fields":[]}"#,
-            "1R: a name has letters",
+            "1R: a name must consist of letters",
         ),
         (r#"["int","int"]"#, "int twice"),
         (

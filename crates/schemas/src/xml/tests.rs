@@ -88,7 +88,10 @@ fn a_document_is_refused_with_the_place_of_its_mistake() {
         Ok(())
     );
     for (content, reason) in [
-        ("<item><id>x</id></item>", "r: item: id: it is no integer"),
+        (
+            "<item><id>x</id></item>",
+            "r: item: id: it is not a valid integer",
+        ),
         ("<item/>", "r: item: id: it is missing"),
         (
             "<item n=''><id>1</id></item>",
