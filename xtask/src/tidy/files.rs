@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use super::repo::Repo;
+use super::source::is_test_file;
 
 /// A file longer than this has a second story in it (look for it at 500). One story is not cut in pieces before.
 const LINES_MAX: usize = 700;
@@ -49,21 +50,18 @@ pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
     Ok(complaints)
 }
 
-/// Tests in a file of their own belong to the file that names them.
-fn is_test(file: &str) -> bool {
-    file.ends_with("/tests.rs") || file.contains("/tests/") || file.ends_with("/testing.rs")
-}
-
 fn of_rust(file: &str, text: &str) -> Vec<String> {
     let mut complaints = Vec::new();
     let lines = text.lines().count();
     if lines > LINES_MAX && !LONG.iter().any(|dir| file.starts_with(dir)) {
-        complaints.push(format!("{lines} lines: which is the second story?"));
+        complaints.push(format!(
+            "{lines} lines; the limit is {LINES_MAX}, so split it by subject"
+        ));
     }
     let opened = text
         .lines()
         .find(|line| !line.starts_with("#!") && !line.is_empty());
-    if !is_test(file) && !opened.is_some_and(|line| line.starts_with("//!")) {
+    if !is_test_file(file) && !opened.is_some_and(|line| line.starts_with("//!")) {
         complaints.push("does not open with a //! that says what it is for".to_owned());
     }
     if file.starts_with("xtask/") {

@@ -1,16 +1,15 @@
-//! `cargo xtask tidy`: the rules of the house that the compiler does not know.
+//! `cargo xtask tidy`: the repository's rules that the compiler cannot check.
 //!
 //! Each rule is a function from the repository to a list of complaints; nothing is written.
 
 mod arrows;
-mod circles;
+mod cycles;
 mod files;
-mod found;
 mod links;
 mod log_lines;
 mod repo;
 mod seams;
-mod wording;
+mod source;
 
 use anyhow::{Result, bail};
 
@@ -21,12 +20,9 @@ use repo::Repo;
 #[expect(clippy::print_stdout, reason = "a command line says what it did")]
 pub(crate) fn run() -> Result<()> {
     let repo = Repo::read()?;
-    let circles = circles::check(&repo)?;
-    let wording = wording::check(&repo)?;
     let complaints: Vec<String> = [
         arrows::check(&repo),
-        circles.complaints,
-        wording.complaints,
+        cycles::check(&repo)?,
         seams::check(&repo)?,
         files::check(&repo)?,
         links::check(&repo)?,
@@ -34,12 +30,9 @@ pub(crate) fn run() -> Result<()> {
         mutants::check(&repo.root),
     ]
     .concat();
-    for remark in circles.remarks.iter().chain(&wording.remarks) {
-        println!("tidy: {remark}");
-    }
     if complaints.is_empty() {
         println!(
-            "tidy: {} crates, {} files, nothing to complain of",
+            "tidy: {} crates, {} files, no problems",
             repo.packages.len(),
             repo.files.len()
         );

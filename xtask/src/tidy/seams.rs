@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use super::repo::Repo;
+use super::source::{is_test_file, product_code};
 
 /// Third-party crate and the only folders whose manifests or sources may name it.
 const OWNERS: &[(&str, &[&str])] = &[
@@ -58,6 +59,7 @@ const PURE: &[&str] = &[
     "metrics",
     "protocol",
     "metadata",
+    "security",
     "patterns",
     "config",
     "replication",
@@ -103,7 +105,7 @@ pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
                 complaints.push(format!("{file}: names {word} outside {}", dirs.join(", ")));
             }
         }
-        if is_pure(file) && file != CLOCK {
+        if is_pure(file) && !is_test_file(file) && file != CLOCK {
             complaints.extend(
                 effects(&text).map(|word| format!("{file}: a pure crate may not name {word}")),
             );
@@ -119,17 +121,22 @@ fn is_pure(file: &str) -> bool {
     })
 }
 
-/// Effects named by code; comments and everything from the tests at the foot on are passed over.
+/// The effects that the product code of a file uses.
 fn effects(text: &str) -> impl Iterator<Item = &'static str> {
-    let code: String = text
-        .split("#[cfg(test)]")
-        .next()
-        .unwrap_or_default()
-        .lines()
-        .filter(|line| !line.trim_start().starts_with("//"))
-        .collect();
+    let code = product_code(text);
     EFFECTS
         .iter()
         .copied()
         .filter(move |word| code.contains(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn effects_are_found_below_the_declaration_of_a_test_module() {
+        let text = "#[cfg(test)]\nmod tests;\nuse std::fs;\n#[cfg(test)]\nuse std::thread;";
+        assert_eq!(Vec::from_iter(effects(text)), ["std::fs"]);
+    }
 }
