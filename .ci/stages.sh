@@ -1,0 +1,94 @@
+# What .ci/run and .ci/nightly share. A stage is a function named stage_NAME, and the script lists them in `stages`.
+# However the script ends, it prints a table with the minutes and the result of each stage.
+# shellcheck shell=bash
+
+mkdir -p .work
+# As in the Makefile, so that direct calls of cargo share their builds with those of make.
+export CARGO_INCREMENTAL=0
+
+declare -A background
+results=()
+failures=0
+scratch=
+
+# Exits with the script's usage unless each argument is a stage, and prepares the machine.
+begin() { # STAGE...
+  local name
+  for name; do
+    # shellcheck disable=SC2154 # The script that sources this file sets `stages`.
+    if [[ " ${stages[*]} " != *" $name "* ]]; then
+      sed -n '2,/^set /s/^# \{0,1\}//p' ".ci/${0##*/}" >&2
+      exit 2
+    fi
+  done
+  scratch=$(mktemp -d)
+  trap finish EXIT
+  make --silent setup
+}
+
+# Runs a stage up to its first failing command. The script goes on, and `failures` counts the stages that failed.
+# Never call it in a condition: bash would ignore `set -e` inside the stage.
+run_stage() { # STAGE
+  local started=$SECONDS status
+  printf '\n== %s\n' "$1"
+  set +e
+  (
+    set -e
+    "stage_$1"
+  )
+  status=$?
+  set -e
+  record "$1" "$started" "$status"
+}
+
+# Ends the current stage, which the table then lists as skipped.
+skip() { # REASON
+  echo "skipped: $1" | tee "$scratch/skipped"
+  exit 0
+}
+
+# Starts a function in the background. It gets a session of its own, so that `finish` can end all its processes and
+# so that Linux, which divides the processors among sessions first, does not let the compilers starve it.
+start() { # FUNCTION
+  setsid bash -euo pipefail -c "$(declare -f "$1"); $1" >".work/$1.log" 2>&1 </dev/null &
+  background[$1]=$!
+}
+
+# Waits for a function that `start` has started, and prints its output. The table shows the time spent waiting.
+await() { # FUNCTION LABEL
+  local started=$SECONDS status=0
+  printf '\n== %s\n' "$2"
+  wait "${background[$1]}" || status=$?
+  unset "background[$1]"
+  cat ".work/$1.log"
+  record "$2" "$started" "$status"
+}
+
+record() { # LABEL STARTED STATUS
+  local result=passed
+  if [ "$3" != 0 ]; then
+    result=FAILED failures=$((failures + 1))
+  elif [ -f "$scratch/skipped" ]; then
+    result=$(cat "$scratch/skipped")
+  fi
+  rm -f "$scratch/skipped"
+  results+=("$(row "$1" $((SECONDS - $2)) "$result")")
+}
+
+row() { printf '%-24s %4d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "$3"; } # LABEL SECONDS RESULT
+
+finish() {
+  local status=$? group result=passed
+  for group in "${background[@]}"; do kill -- "-$group" 2>/dev/null || true; done
+  rm -rf "$scratch"
+  [ "$failures" = 0 ] || status=1
+  [ "$status" = 0 ] || result=FAILED
+  printf '\n%-24s %7s  %s\n' stage minutes result
+  printf '%s\n' "${results[@]}" "$(row total "$SECONDS" "$result")"
+  exit "$status"
+}
+
+# Prints the path of a released server, or nothing if this clone lacks the history to build it.
+former_release() { # [VERSION]
+  nice tests/former "$@" || [ $? = 3 ]
+}
