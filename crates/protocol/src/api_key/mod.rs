@@ -107,12 +107,6 @@ impl ApiKey {
         self.facts().flags & BROKER != 0
     }
 
-    /// Whether Kafka's controllers answer it.
-    #[must_use]
-    pub fn is_on_controller(self) -> bool {
-        self.facts().flags & CONTROLLER != 0
-    }
-
     /// Whether a broker forwards it to the active controller.
     #[must_use]
     pub fn is_forwardable(self) -> bool {
