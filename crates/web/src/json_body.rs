@@ -115,7 +115,7 @@ mod tests {
     fn too_many_items_are_rejected_before_the_end_is_read() {
         let mut list = serde_json::Deserializer::from_str("[1,2,3,");
         let error = at_most::<_, u8, 2>(&mut list).expect_err("three items");
-        assert!(error.to_string().contains("2 at most"), "{error}");
+        assert!(error.to_string().contains("at most 2 items"), "{error}");
         let mut object = serde_json::Deserializer::from_str(r#"{"a":1,"b":2,"#);
         let error = entries_at_most::<_, String, u8, 1>(&mut object).expect_err("two entries");
         assert!(error.to_string().contains("at most 1 entries"), "{error}");

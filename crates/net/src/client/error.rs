@@ -62,7 +62,7 @@ pub enum Error {
         waited: Duration,
     },
     /// The response has another correlation id than the oldest request in flight. The connection is closed.
-    #[error("expected the reply to request {expected}, got {got}")]
+    #[error("expected the response to request {expected}, got {got}")]
     OutOfOrder {
         /// Correlation id of the oldest request in flight.
         expected: i32,
@@ -70,10 +70,10 @@ pub enum Error {
         got: i32,
     },
     /// A response came while no request was in flight. The connection is closed.
-    #[error("a reply without a request")]
+    #[error("received a response without a matching request")]
     Unasked,
     /// A response whose length is negative or too large. The connection is closed.
-    #[error("reply: {0}")]
+    #[error("invalid response: {0}")]
     Frame(#[from] FrameError),
     /// Too many requests are in flight; [`Connection::ready`](super::Connection::ready) waits until another one is
     /// accepted.

@@ -78,7 +78,7 @@ async fn a_client_learns_why_it_is_refused() {
         (
             issue(authority.issue("elsewhere")),
             client(&[]),
-            "it is for elsewhere, and not for localhost",
+            "it is valid for elsewhere, and not for localhost",
         ),
         (
             issue(Authority::new("other").issue("localhost")),

@@ -58,7 +58,10 @@ mod tests {
     #[test]
     fn what_is_too_much_is_refused_before_its_end_is_read() {
         let refusal = serde_json::from_str::<Payload>("[0,0,").expect_err("a list");
-        assert!(refusal.to_string().contains("expected a text"), "{refusal}");
+        assert!(
+            refusal.to_string().contains("expected a string"),
+            "{refusal}"
+        );
         for body in [r#"{"text":[0,"#, r#"{"hex":"00","text":[0,"#] {
             let error = serde_json::from_str::<Payload>(body).expect_err("an unknown field");
             assert!(error.to_string().contains("field `text`"), "{error}");
