@@ -143,6 +143,10 @@ watched: quick ## the console in Chromium, dashboards and alerts in Prometheus (
 	tests/console/run target/quick
 	tests/monitoring/run target/quick
 
+.PHONY: pictures
+pictures: quick ## takes the README's picture of the console during a failover (Node 20, Chromium)
+	tests/console/run --pictures target/quick
+
 .PHONY: chaos
 chaos: quick ## random faults by seed against a cluster of processes (DURATION=s RUNS=n RUN_SECONDS=s SEED=n LOAD=records or transactions TARGET=raudal or kafka)
 	$(CARGO) build --profile quick --locked -p cluster-tests --bin chaos --bin member

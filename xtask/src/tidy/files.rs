@@ -18,10 +18,11 @@ const BINARY: &[&str] = &[
     ".jar", ".so", ".o", ".a", ".zip", ".gz", ".exe", ".class", ".png",
 ];
 
-/// What released versions have left on disks, for tests that open it.
-const STORED: &[&str] = &[
+/// The binary files that are allowed: data that released versions wrote, which tests open, and the README's picture.
+const ALLOWED_BINARIES: &[&str] = &[
     "crates/controller/src/quorum/durable/former/b28b05f/",
     "crates/raudal/tests/e2e/released/",
+    "docs/console-failover.png",
 ];
 
 pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
@@ -31,8 +32,8 @@ pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
         if size > BYTES_MAX && file != "Cargo.lock" {
             complaints.push(format!("{file}: {size} bytes"));
         }
-        let is_stored_data = STORED.iter().any(|dir| file.starts_with(dir));
-        if !is_stored_data && BINARY.iter().any(|end| file.ends_with(end)) {
+        let is_allowed = ALLOWED_BINARIES.iter().any(|path| file.starts_with(path));
+        if !is_allowed && BINARY.iter().any(|end| file.ends_with(end)) {
             complaints.push(format!("{file}: binaries are not kept in the repository"));
         }
     }
