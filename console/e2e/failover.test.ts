@@ -28,6 +28,7 @@ test('the leader is killed under open pages: they draw the failover, and records
   await see(strip, 'Fenced');
   await see(strip, 'New leaders');
   await see(strip, 'Waiting for the broker');
+  await see(timeline, 'Broker 2 is down (fenced).');
   await see(overview, 'Broker 2 is down (fenced)');
   await overview
     .getByRole('img', { name: 'Replicas: 2 offline, 3 leader, 1 in sync (ISR)' })

@@ -9,6 +9,7 @@ import { align, latest } from '../lib/series.ts';
 import { quantity } from '../lib/units.ts';
 import { NO_NODE, options } from './chart-options.ts';
 import { NodeChip } from './Replicas.tsx';
+import { Term, type TermName } from './Term.tsx';
 
 export interface Marker {
   at: number;
@@ -17,6 +18,8 @@ export interface Marker {
 
 interface Props {
   title: string;
+  /** The tooltip that explains the title. */
+  term?: TermName;
   /** One series for each broker, all of the same unit; or a single one of `NO_NODE`. */
   series: Series[];
   everyMs: number;
@@ -28,7 +31,7 @@ interface Props {
 }
 
 /** Lines of all brokers over time. The values under the title are those under the pointer, or the latest ones. */
-export function Chart({ title, series, everyMs, since, markers = [], height = 150 }: Props) {
+export function Chart({ title, term, series, everyMs, since, markers = [], height = 150 }: Props) {
   const { language } = useLanguage();
   const frame = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | null>(null);
@@ -84,7 +87,7 @@ export function Chart({ title, series, everyMs, since, markers = [], height = 15
   return (
     <figure className="chart">
       <figcaption>
-        <h3>{title}</h3>
+        <h3>{term ? <Term of={term}>{title}</Term> : title}</h3>
         <ul className="chart-values">
           {aligned.nodes.map((node, index) => (
             <li key={node}>

@@ -7,6 +7,7 @@ import { useLanguage, useTexts } from '../lib/language.tsx';
 import en from '../messages/en/failover.ts';
 import es from '../messages/es/failover.ts';
 import { NodeChip } from './Replicas.tsx';
+import { Term, type TermName } from './Term.tsx';
 import { Time, useNow } from './values.tsx';
 
 interface Stop {
@@ -14,6 +15,15 @@ interface Stop {
   at: number | null;
   told: ReactNode;
 }
+
+const TERMS: Partial<Record<StepKind, TermName>> = {
+  stopping: 'draining',
+  fenced: 'fenced',
+  controller: 'controller',
+  elected: 'leader',
+  back: 'unfenced',
+  complete: 'isr',
+};
 
 /** A failover, drawn: what happened when a broker was lost or stopped, with the time between the steps. */
 export function FailoverStrip({ of }: { of: Failover }) {
@@ -49,11 +59,13 @@ export function FailoverStrip({ of }: { of: Failover }) {
         {stops.map((stop, index) => {
           const before = stops[index - 1]?.at;
           const passed = before == null ? null : Math.max(0, (stop.at ?? now) - before);
+          const term = TERMS[stop.kind];
+          const label = t.steps[stop.kind];
           return (
             <li key={stop.kind} className={`${stop.kind}${stop.at === null ? ' pending' : ''}`}>
               {passed !== null && <span className="gap numbers">+{duration(passed, language)}</span>}
               <span className="stop" aria-hidden="true" />
-              <strong>{t.steps[stop.kind]}</strong>
+              <strong>{term ? <Term of={term}>{label}</Term> : label}</strong>
               <span className="soft">{stop.told}</span>
             </li>
           );

@@ -69,6 +69,9 @@ export function ErrorNote({ error, onRetry }: { error: ApiError; onRetry?: () =>
   );
 }
 
+/** The API's reason for a broker that is down. Its other reasons are error messages, which stay in English. */
+const FENCED = 'it is fenced';
+
 /** Which brokers did not answer, so that something is missing here. */
 export function Unreachable({ of }: { of: Unreached[] | undefined }) {
   const t = useTexts({ en, es });
@@ -76,7 +79,14 @@ export function Unreachable({ of }: { of: Unreached[] | undefined }) {
   return (
     <Note tone="warn" title={t.unreachable(of.map(it => it.node).join(', '), of.length)}>
       <p>
-        {t.unreachableHint} <span lang="en">({of.map(it => `${it.node}: ${it.why}`).join('; ')})</span>
+        {t.unreachableHint}
+        {of.map(({ node, why }) =>
+          why === FENCED ? (
+            ` ${t.fenced(node)}`
+          ) : (
+            <span key={node} lang="en">{` Broker ${node}: ${why}.`}</span>
+          ),
+        )}
       </p>
     </Note>
   );

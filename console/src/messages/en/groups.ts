@@ -1,7 +1,7 @@
 export default {
   title: 'Groups',
   all: 'All groups',
-  search: 'Search groups or topics',
+  search: 'Search group or topic',
   none: 'No groups yet',
   noneHint: 'A consumer group is created when its first consumer joins:',
   noMatch: 'No group matches',
@@ -18,7 +18,8 @@ export default {
   } as Record<string, string>,
   coordinator: 'Coordinator',
   protocol: 'Protocol',
-  member: 'Member',
+  clientId: 'Client ID',
+  memberId: 'Member ID',
   members: 'Members',
   noMembers: 'The group has no active members. Its committed offsets are retained.',
   partition: 'Partition',

@@ -38,6 +38,7 @@ export default {
   unreachable: (nodes: string, count: number) =>
     count === 1 ? `Broker ${nodes} is unreachable` : `Brokers ${nodes} are unreachable`,
   unreachableHint: 'Data from unreachable brokers is missing on this page. The rest is up to date.',
+  fenced: (node: number) => `Broker ${node} is down (fenced).`,
   forbidden: 'This user is not authorized',
   forbiddenHint:
     'The cluster’s ACLs do not allow this operation. An administrator can grant access with “kcli acl create”.',

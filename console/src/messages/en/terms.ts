@@ -1,6 +1,8 @@
 /** Kafka's words, explained on hover: `<Term of="isr">ISR</Term>`. */
 export default {
   broker: 'A server that stores partitions and serves producers and consumers.',
+  brokerState:
+    'Down: the controller has fenced the broker. Unreachable: it is not fenced, but does not respond to the broker that serves this page. Shutting down: it is moving its leadership to other brokers.',
   controller:
     'The node that manages the cluster metadata: which topics exist, which brokers are alive and which broker leads each partition. If it fails, another controller takes over.',
   topic: 'A named stream of records, split into partitions.',
@@ -16,20 +18,29 @@ export default {
   minIsr:
     'The minimum number of in-sync replicas (ISR). With fewer, writes with acks=all are rejected, so that no record that could be lost is acknowledged.',
   offset: 'An offset is the position of a record in its partition. It never changes.',
+  logStart: 'The offset of the oldest record that can be read. It advances when records are deleted.',
   logEnd: 'The offset that the next record will get.',
   highWatermark: 'The offset up to which the log is replicated and committed. Readers see nothing beyond it.',
   epoch:
     'A number that increases with each leader election, so that requests from a former leader are recognised and rejected.',
   fenced:
     'The controller has excluded the broker because its heartbeats stopped. The broker leads no partitions until it is back.',
+  unfenced:
+    'The controller has readmitted the broker, so its replicas can rejoin the ISR and lead partitions.',
   draining: 'In a controlled shutdown, a broker moves its leadership to other brokers before it stops.',
   quorum: 'The controllers that vote. A metadata change is committed when a majority has written it to disk.',
   voter:
     'A voter is a controller that counts towards the majority. An observer replicates the metadata log but does not vote.',
   observer: 'A node that replicates the metadata log but does not vote.',
+  followerLag: 'The number of metadata records by which a node is behind the leader of the quorum.',
   lag: 'The number of records that the group has yet to consume.',
   lagSeconds: 'The age of the oldest record that the group has yet to consume.',
   group: 'Consumers that share the partitions of a topic. The cluster stores how far the group has read.',
+  groupState:
+    'Stable: every member has its partitions. Rebalancing: the partitions are being reassigned among the members. Empty: the group has no members.',
+  protocol:
+    'The group protocol and the partition assignor. With “classic”, a member assigns the partitions. With “consumer” (KIP-848), the broker does.',
+  memberId: 'The ID of the consumer within its group. For a static member, this is its group.instance.id.',
   committed: 'The position that the group has saved. Its consumers resume from here, even after a restart.',
   coordinator: 'The broker that manages the members and the committed offsets of this group.',
   underReplicated:
@@ -40,5 +51,9 @@ export default {
   retention:
     'How long, or up to what size, records are kept. A compacted topic keeps the latest record of each key.',
   rack: 'The location of the broker, such as a rack or a zone. Replicas are spread across racks.',
+  subject:
+    'The name under which the versions of a schema are registered, usually the topic name followed by -key or -value.',
+  compatibility:
+    'The rule that a new schema version must satisfy. With BACKWARD, it must be able to read records written with the previous version.',
   p99: 'The 99th percentile: 99 of 100 requests took at most this long.',
 };

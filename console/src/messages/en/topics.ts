@@ -25,7 +25,7 @@ export default {
   compacted: 'compacted',
   epoch: 'Leader epoch',
   earliest: 'Log start offset',
-  latest: 'Log end offset',
+  latest: 'High watermark',
   views: 'Topic views',
   tabs: { '': 'Partitions', records: 'Records', settings: 'Configuration', history: 'History' },
   readers: 'Consumer groups',

@@ -5,7 +5,7 @@ const es: typeof en = {
   disk: (used, free) => `${used} de logs, ${free} libres`,
   id: 'Broker',
   status: 'Estado',
-  leads: 'Líderes',
+  leads: 'Particiones líder',
   replicas: 'Réplicas',
   size: 'Tamaño',
   disks: 'Discos',

@@ -42,6 +42,7 @@ const es: typeof en = {
       ? `No se puede contactar con el broker ${nodes}`
       : `No se puede contactar con los brokers ${nodes}`,
   unreachableHint: 'En esta página faltan los datos de los brokers inaccesibles. Lo demás está al día.',
+  fenced: node => `El broker ${node} está caído (fenced).`,
   forbidden: 'Este usuario no está autorizado',
   forbiddenHint:
     'Las ACL del clúster no permiten esta operación. Un administrador puede conceder el acceso con «kcli acl create».',

@@ -2,6 +2,8 @@ import type en from '../en/terms.ts';
 
 const es: typeof en = {
   broker: 'Un servidor que almacena particiones y atiende a productores y consumidores.',
+  brokerState:
+    'Caído: el controlador lo ha apartado (fenced). Inaccesible: no está apartado, pero no responde al broker que sirve esta página. Apagándose: está cediendo el liderazgo a otros brokers.',
   controller:
     'El nodo que gestiona los metadatos del clúster: qué topics existen, qué brokers están activos y cuál lidera cada partición. Si falla, otro controlador ocupa su lugar.',
   topic: 'Un flujo de registros con nombre, dividido en particiones.',
@@ -17,22 +19,33 @@ const es: typeof en = {
   minIsr:
     'El número mínimo de réplicas sincronizadas (ISR). Con menos, se rechazan las escrituras con acks=all, para no confirmar registros que puedan perderse.',
   offset: 'Un offset es la posición de un registro en su partición. Nunca cambia.',
+  logStart:
+    'El offset del registro más antiguo que se puede leer (log start offset). Avanza cuando se borran registros.',
   logEnd: 'El offset que recibirá el próximo registro (log end offset).',
   highWatermark: 'El offset hasta el que el log está replicado y confirmado. No se puede leer más allá.',
   epoch:
     'Un número que aumenta con cada elección de líder, para reconocer y rechazar las peticiones de un líder anterior.',
   fenced:
     'El controlador ha apartado al broker porque dejó de recibir sus heartbeats. No lidera ninguna partición hasta que vuelva.',
+  unfenced:
+    'El controlador ha readmitido al broker, así que sus réplicas pueden volver al ISR y liderar particiones.',
   draining: 'En un apagado controlado, el broker cede el liderazgo a otros brokers antes de detenerse.',
   quorum:
     'Los controladores que votan. Un cambio de metadatos se confirma cuando la mayoría lo ha escrito en disco.',
   voter:
     'Un votante es un controlador que cuenta para la mayoría. Un observador replica el log de metadatos, pero no vota.',
   observer: 'Un nodo que replica el log de metadatos, pero no vota.',
+  followerLag:
+    'El número de registros de metadatos que le faltan a un nodo para alcanzar al líder del quórum.',
   lag: 'El número de registros que el grupo aún no ha consumido.',
   lagSeconds: 'La antigüedad del primer registro que el grupo aún no ha consumido.',
   group:
     'Consumidores que se reparten las particiones de un topic. El clúster recuerda hasta dónde ha leído el grupo.',
+  groupState:
+    'Estable: cada miembro tiene sus particiones. En rebalanceo: las particiones se están repartiendo entre los miembros. Vacío: el grupo no tiene miembros.',
+  protocol:
+    'El protocolo del grupo y su estrategia de asignación. Con «classic», un miembro asigna las particiones. Con «consumer» (KIP-848), lo hace el broker.',
+  memberId: 'El ID del consumidor dentro de su grupo. En un miembro estático es su group.instance.id.',
   committed:
     'La posición que ha guardado el grupo. Sus consumidores continúan desde aquí, incluso después de reiniciar.',
   coordinator: 'El broker que gestiona los miembros y los offsets confirmados de este grupo.',
@@ -44,6 +57,10 @@ const es: typeof en = {
   retention:
     'Cuánto tiempo, o hasta qué tamaño, se guardan los registros. Un topic compactado conserva el último registro de cada clave.',
   rack: 'La ubicación del broker, como un rack o una zona. Las réplicas se reparten entre racks.',
+  subject:
+    'El nombre con el que se registran las versiones de un esquema, normalmente el del topic seguido de -key o -value.',
+  compatibility:
+    'La regla que debe cumplir una nueva versión del esquema. Con BACKWARD, debe poder leer los registros escritos con la versión anterior.',
   p99: 'El percentil 99: 99 de cada 100 peticiones tardaron como mucho este tiempo.',
 };
 

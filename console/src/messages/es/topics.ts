@@ -27,7 +27,7 @@ const es: typeof en = {
   compacted: 'compactado',
   epoch: 'Época del líder',
   earliest: 'Offset inicial',
-  latest: 'Offset final',
+  latest: 'High watermark',
   views: 'Vistas del topic',
   tabs: { '': 'Particiones', records: 'Registros', settings: 'Configuración', history: 'Historial' },
   readers: 'Grupos de consumidores',

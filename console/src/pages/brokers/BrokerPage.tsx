@@ -31,7 +31,9 @@ export function BrokerPage({ id }: { id: string }) {
           <Link href="/brokers">{t.all}</Link>
         </span>
       </div>
-      <Answer of={broker}>{broker => <Content broker={broker} />}</Answer>
+      <Answer of={broker} down={broker.data?.isFenced ? [broker.data.id] : []}>
+        {broker => <Content broker={broker} />}
+      </Answer>
     </div>
   );
 }

@@ -36,10 +36,17 @@ export function BrokersPage() {
         </span>
       ),
     },
-    { id: 'state', header: t.status, sortBy: standing, cell: it => <BrokerState of={it} /> },
+    {
+      id: 'state',
+      header: t.status,
+      term: 'brokerState',
+      sortBy: standing,
+      cell: it => <BrokerState of={it} />,
+    },
     {
       id: 'leads',
       header: t.leads,
+      term: 'leader',
       sortBy: it => it.leads,
       isNumber: true,
       cell: it => <Count of={it.leads} />,

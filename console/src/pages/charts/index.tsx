@@ -5,6 +5,7 @@ import { Chart, type Marker } from '../../components/Chart.tsx';
 import { Select } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
+import type { TermName } from '../../components/Term.tsx';
 import { useCharts, type Window } from '../../lib/charts.ts';
 import { useTexts } from '../../lib/language.tsx';
 import { useUrlState } from '../../lib/url.ts';
@@ -19,6 +20,14 @@ const GROUPS = {
   copies: ['partitionsUnderReplicated', 'isrShrinks', 'elections'],
   machine: ['cpu', 'memory', 'diskUsed', 'connections'],
 } as const;
+
+const TERMS: Record<string, TermName> = {
+  produceP99: 'p99',
+  fetchP99: 'p99',
+  partitionsUnderReplicated: 'underReplicated',
+  isrShrinks: 'isr',
+  elections: 'leader',
+};
 
 /** How much goes in and out of each broker, and how quickly? */
 export default function Charts() {
@@ -83,6 +92,7 @@ function Content({ charts, isShown }: { charts: Window; isShown: (series: Series
                 <Chart
                   key={name}
                   title={t.names[name] ?? name}
+                  term={TERMS[name]}
                   series={charts.series.filter(it => it.name === name && isShown(it))}
                   everyMs={charts.everyMs}
                   since={charts.since}

@@ -65,7 +65,7 @@ function Content({ group }: { group: GroupDetail }) {
           [t.behind, <Seconds of={group.lagSeconds} />, 'lagSeconds'],
           [t.members, group.members.length],
           [t.coordinator, <NodeChip id={group.coordinator} />, 'coordinator'],
-          [t.protocol, <Text of={[group.type, group.assignor].filter(Boolean).join(' · ')} />],
+          [t.protocol, <Text of={[group.type, group.assignor].filter(Boolean).join(' · ')} />, 'protocol'],
         ]}
       />
       <LagCharts name={group.group} />
@@ -92,7 +92,7 @@ function Content({ group }: { group: GroupDetail }) {
             },
             {
               id: 'member',
-              header: t.member,
+              header: t.clientId,
               isExtra: true,
               sortBy: it => it.clientId,
               cell: it => (
@@ -119,7 +119,7 @@ function Content({ group }: { group: GroupDetail }) {
           columns={[
             {
               id: 'client',
-              header: t.member,
+              header: t.clientId,
               sortBy: it => it.clientId,
               cell: it => (
                 <span className="name">
@@ -129,7 +129,8 @@ function Content({ group }: { group: GroupDetail }) {
             },
             {
               id: 'id',
-              header: 'Id',
+              header: t.memberId,
+              term: 'memberId',
               isExtra: true,
               cell: it => (
                 <code className="name">

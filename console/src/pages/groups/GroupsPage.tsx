@@ -31,7 +31,13 @@ export function GroupsPage() {
         </Link>
       ),
     },
-    { id: 'state', header: t.state, sortBy: it => it.state, cell: it => <GroupState of={it.state} /> },
+    {
+      id: 'state',
+      header: t.state,
+      term: 'groupState',
+      sortBy: it => it.state,
+      cell: it => <GroupState of={it.state} />,
+    },
     {
       id: 'topics',
       header: 'Topics',

@@ -44,12 +44,20 @@ function Content({ quorum }: { quorum: Quorum }) {
     {
       id: 'logEnd',
       header: t.logEnd,
+      term: 'logEnd',
       sortBy: it => it.logEnd,
       isExtra: true,
       isNumber: true,
       cell: it => <Count of={it.logEnd} />,
     },
-    { id: 'lag', header: t.behind, sortBy: it => it.lag, isNumber: true, cell: it => <Count of={it.lag} /> },
+    {
+      id: 'lag',
+      header: t.behind,
+      term: 'followerLag',
+      sortBy: it => it.lag,
+      isNumber: true,
+      cell: it => <Count of={it.lag} />,
+    },
     {
       id: 'heard',
       header: t.heard,
@@ -76,7 +84,7 @@ function Content({ quorum }: { quorum: Quorum }) {
         of={[
           [t.epoch, <Count of={quorum.leaderEpoch} />, 'epoch'],
           [t.highWatermark, <Count of={quorum.highWatermark} />, 'highWatermark'],
-          [t.lag, <Count of={quorum.maxFollowerLag} />],
+          [t.lag, <Count of={quorum.maxFollowerLag} />, 'followerLag'],
         ]}
       />
       <section className="section">

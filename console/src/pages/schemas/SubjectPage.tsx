@@ -35,9 +35,9 @@ export function SubjectPage({ name }: { name: string }) {
             <>
               <Facts
                 of={[
-                  ['Id', it.id],
+                  ['ID', it.id],
                   [t.type, it.schemaType],
-                  [t.compatibility, it.compatibility],
+                  [t.compatibility, it.compatibility, 'compatibility'],
                 ]}
               />
               <div className="schema-versions">

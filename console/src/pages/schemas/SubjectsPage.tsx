@@ -26,6 +26,7 @@ export function SubjectsPage() {
   const columns: Column<SubjectSummary>[] = [
     {
       ...plain('subject', 'Subject', false),
+      term: 'subject',
       width: '40%',
       cell: it => (
         <Link href={subjectHref(it.subject)} className="name">
@@ -34,9 +35,9 @@ export function SubjectsPage() {
       ),
     },
     plain('schemaType', t.type),
-    plain('compatibility', t.compatibility),
+    { ...plain('compatibility', t.compatibility), term: 'compatibility' },
     plain('version', t.version, false),
-    plain('id', 'Id'),
+    plain('id', 'ID'),
   ];
   const empty = (isOn: boolean) => (
     <Empty title={isOn ? t.none : t.off}>

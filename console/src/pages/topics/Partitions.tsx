@@ -98,8 +98,8 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
               cell: it => <PartitionState of={it.state} />,
             },
             { ...counted('leaderEpoch', t.epoch), term: 'epoch', isExtra: true },
-            { ...counted('earliest', t.earliest, Offset), term: 'offset', isExtra: true },
-            { ...counted('latest', t.latest, Offset), term: 'logEnd' },
+            { ...counted('earliest', t.earliest, Offset), term: 'logStart', isExtra: true },
+            { ...counted('latest', t.latest, Offset), term: 'highWatermark' },
             { ...counted('sizeBytes', t.size, Bytes), isExtra: true },
           ]}
         />
@@ -129,7 +129,7 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
                 </Link>
               ),
             },
-            { id: 'state', header: t.state, cell: it => <GroupState of={it.state} /> },
+            { id: 'state', header: t.state, term: 'groupState', cell: it => <GroupState of={it.state} /> },
             { ...counted('lag', 'Lag'), term: 'lag' },
           ]}
         />
