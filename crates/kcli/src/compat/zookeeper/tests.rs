@@ -72,7 +72,7 @@ fn a_file_whose_meaning_would_change_is_refused_by_key() {
         (
             "zookeeper.connect=a:2181 # VM1",
             CONNECT,
-            "line of their own",
+            "separate line",
         ),
         (
             "zookeeper.ssl.client.enable=TRUE",
