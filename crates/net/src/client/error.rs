@@ -87,14 +87,6 @@ pub enum Error {
     Decode(#[from] DecodeError),
 }
 
-impl Error {
-    /// Whether the connection is closed after this error.
-    #[must_use]
-    pub fn is_fatal(&self) -> bool {
-        !matches!(self, Self::Busy(_) | Self::Encode(_) | Self::Decode(_))
-    }
-}
-
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
         Self::Io(Arc::new(error))
