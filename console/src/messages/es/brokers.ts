@@ -5,7 +5,7 @@ const es: typeof en = {
   disk: (used, free) => `${used} de logs, ${free} libres`,
   id: 'Broker',
   status: 'Estado',
-  leads: 'Particiones líder',
+  leads: 'Líderes',
   replicas: 'Réplicas',
   size: 'Tamaño',
   disks: 'Discos',
