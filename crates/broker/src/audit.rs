@@ -1,5 +1,4 @@
-//! This broker's replicas, as audits read them: below the high watermark, a piece at a time, on the
-//! workers that wait for the disk.
+//! Serves this broker's replicas to `kcli audit`. Reads stay below the high watermark and run on blocking threads.
 
 use std::sync::Arc;
 
@@ -18,7 +17,7 @@ use crate::state::BrokerState;
 /// Record bytes read at once. A batch that is larger comes alone.
 const PIECE_BYTES: usize = 1 << 20;
 
-/// Answers for the partitions of one broker.
+/// The audit service for the replicas of one broker.
 #[derive(Debug)]
 pub(crate) struct Replicas {
     state: Arc<BrokerState>,
@@ -136,7 +135,7 @@ fn read(partition: &Partition, range: Range) -> Result<Piece, Refusal> {
             next_offset: from,
         });
     }
-    // Also the batch in which the range ends belongs to it.
+    // The range includes the batch in which it ends.
     let up_to = readable.high_watermark;
     let checks_crc = range.is_deep || readable.reader.verifies_crc();
     let reader = readable.reader.without_crc();

@@ -1,4 +1,5 @@
-//! The topics that this broker is having created on first use.
+//! Has the controller create topics in the background: on a client's first use, and for the broker's own services.
+//! Kafka: `AutoTopicCreationManager`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,11 +17,10 @@ use types::ErrorCode;
 
 use crate::state::BrokerState;
 
-/// Topics being created at once. What a client asks for beyond that, it asks for again.
+/// The most topics being created at once. Further names are skipped, and their clients retry.
 const TOPICS_MAX: usize = 1_000;
 
-/// The topics under way. Shared by all connections; the lock is held for a moment only. Dropping it
-/// ends the waiting, not the creation.
+/// The topics whose creation is in flight. Dropping this stops waiting for the controller, but cancels no creation.
 #[derive(Debug, Default)]
 pub(crate) struct AutoCreate {
     under_way: Mutex<UnderWay>,
@@ -33,7 +33,7 @@ struct UnderWay {
 }
 
 impl AutoCreate {
-    /// Takes those of the names that are not being created yet.
+    /// Marks the names as in flight, and returns those that were not in flight before.
     pub(crate) fn claim(&self, names: Vec<Str>) -> Vec<Str> {
         let mut under_way = self.under_way.lock();
         let mut claimed = Vec::new();
@@ -65,10 +65,10 @@ impl AutoCreate {
     }
 }
 
-/// Version 7 answers with ids; any would do.
+/// The version of the `CreateTopics` requests.
 pub(crate) const VERSION: i16 = 7;
 
-/// Sets the creation of those topics going that are not being created yet. `signed` says in whose name.
+/// Starts creating those topics that are not in flight yet. `signed` adds the principal to the request.
 pub(crate) fn begin(
     state: &Arc<BrokerState>,
     names: Vec<Str>,
@@ -99,7 +99,7 @@ pub(crate) fn begin(
     });
 }
 
-/// A request in the broker's own name.
+/// Wraps a request with the broker itself as its principal.
 pub(crate) fn as_broker(body: Bytes) -> ForwardRequest {
     ForwardRequest {
         api_key: ApiKey::CreateTopics.to_wire(),

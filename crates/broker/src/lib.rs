@@ -10,6 +10,23 @@
 //!
 //! A request is served in the task of its connection, start to end; what has to wait leaves a waiter
 //! at the partition. The controller is reached through `rpc` alone.
+//!
+//! # Modules
+//!
+//! A module imports only from the rows below its own, and from the right of itself within its row. The exception is
+//! `state`, which every module may import.
+//!
+//! ```text
+//!  broker
+//!  observer   background   lifecycle
+//!  api
+//!  state
+//!  schema_registry   broker_metrics
+//!  replica   audit   coordinators
+//!  partition   peers
+//!  quota   access   auto_create   fetch_session
+//!  metadata_cache   executor   local_events   stage   random_id   error
+//! ```
 
 mod access;
 mod api;

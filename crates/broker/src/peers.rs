@@ -1,4 +1,4 @@
-//! Requests to other brokers, about transactions and schemas, over one stream to each.
+//! Requests to other brokers about transactions and schemas, over one stream to each broker.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use types::{BrokerEpoch, NodeId};
 
 use crate::metadata_cache::MetadataCache;
 
-/// The streams to other brokers. Shared; locked for a lookup.
+/// The streams to other brokers. The lock is held only for a lookup.
 #[derive(Debug)]
 pub(crate) struct Peers {
     config: Arc<ServerConfig>,
@@ -28,7 +28,7 @@ pub(crate) struct Peers {
 #[derive(Debug)]
 struct Peer {
     caller: Caller,
-    /// The registrations of the other broker and of this one. A stream is between two processes.
+    /// The broker epochs of the peer and of this broker. A stream is valid only between these two processes.
     epochs: (BrokerEpoch, BrokerEpoch),
 }
 
@@ -46,8 +46,8 @@ impl Peers {
         }
     }
 
-    /// Sends the request behind the earlier ones to that broker, before this returns. `None`: there is no answer, and the
-    /// request may have taken effect or not.
+    /// Queues the request behind earlier ones to that broker, before returning. The future yields `None` if there is no
+    /// response; the request may still have taken effect.
     ///
     /// # Cancel safety
     /// A request that has not left yet is dropped with the future.
@@ -79,7 +79,7 @@ impl Peers {
         }
     }
 
-    /// The same for a body that is encoded already. `None`: that broker has no address.
+    /// As [`Peers::call`], for an encoded body. Returns `None` if the broker has no address.
     pub(crate) fn call_raw(
         &self,
         own_epoch: BrokerEpoch,
@@ -117,7 +117,7 @@ impl Peers {
         Some(caller)
     }
 
-    /// These brokers have changed: the streams to former processes end, and the calls on them fail at once.
+    /// Closes the streams to earlier processes of these brokers, so that the calls on them fail at once.
     pub(crate) fn forget<'a>(&self, changed: impl Iterator<Item = &'a NodeId>) {
         let image = self.metadata_cache.newest();
         let mut peers = self.by_node.lock();
@@ -133,7 +133,7 @@ impl Peers {
     }
 }
 
-/// Where a broker listens for others, in the form that a [`Dialler`](rpc::transport::Dialler) takes.
+/// The address of a broker's listener, in the form that a [`Dialler`](rpc::transport::Dialler) takes.
 pub(crate) fn address_of(broker: &BrokerRegistration, listener_name: &str) -> Option<String> {
     let listener = broker.listener(listener_name)?;
     let host_and_port = if listener.host.contains(':') {

@@ -1,4 +1,7 @@
-//! What clients have used of their quotas.
+//! Client quotas: what each request uses, and the throttle time that follows from it.
+//!
+//! As in Kafka, a request that exceeds a quota is still served. Its response carries the throttle time, and the broker
+//! reads nothing more from the connection for that long. The token buckets are in [`security::quota`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -16,14 +19,14 @@ use security::quota::{Kind, Meters, Share};
 use crate::access;
 use crate::state::BrokerState;
 
-/// What is used of the quotas of users and client ids at this broker.
+/// Tracks how much of their quotas users and client ids have used on this broker.
 #[derive(Debug)]
 pub(crate) struct ClientQuotaManager {
-    /// Whether there are quotas at all. Most clusters have none, and then requests are not measured.
+    /// Whether the cluster has any quota. Most have none, and then requests skip the accounting.
     is_limited: AtomicBool,
     meters: Mutex<Meters>,
     window: Duration,
-    /// How many seconds of a quota can be used at once.
+    /// The burst that a quota allows, in seconds of its rate.
     saved_seconds: f64,
 }
 
@@ -41,7 +44,7 @@ impl ClientQuotaManager {
         }
     }
 
-    /// How many seconds of a quota can be used at once.
+    /// The burst that a quota allows, in seconds of its rate.
     pub(crate) const fn saved_seconds(&self) -> f64 {
         self.saved_seconds
     }
@@ -51,9 +54,9 @@ impl ClientQuotaManager {
         self.is_limited.load(Ordering::Relaxed)
     }
 
-    /// Counts what was used of a share. Returns how long its clients have to pause.
+    /// Records usage of a quota, and returns the throttle time for the clients that share it.
     pub(crate) fn take(&self, kind: Kind, share: &Share, used: f64, now: Duration) -> Duration {
-        // As in Kafka, no pause for the time of requests is longer than a window.
+        // As in Kafka, the request quota throttles for one window at most.
         let longest = match kind {
             Kind::Requests => self.window,
             _ => Duration::MAX,
@@ -62,14 +65,14 @@ impl ClientQuotaManager {
         meters.take(kind, share, used, now, self.saved_seconds, longest)
     }
 
-    /// Another image is shown to requests.
+    /// Called before a new metadata image is published.
     pub(crate) fn on_image(&self, image: &MetadataImage) {
         let is_limited = !image.quotas().is_empty();
         self.is_limited.store(is_limited, Ordering::Relaxed);
     }
 }
 
-/// A request that is measured.
+/// The quota accounting of one request.
 #[derive(Debug)]
 pub(crate) struct RequestQuota {
     state: Arc<BrokerState>,
@@ -77,14 +80,14 @@ pub(crate) struct RequestQuota {
     client_id: Option<Str>,
     /// When the broker began to work on it.
     begun: Duration,
-    /// The time that it took in microseconds, once it waits for others; 0 before.
+    /// The request's processing time in microseconds, without any waiting. It is 0 until the handler returns.
     worked_us: AtomicU64,
-    /// How long the client has to pause for what was counted so far.
-    pause_ms: AtomicU64,
+    /// The throttle time for the usage recorded so far.
+    throttle_time_ms: AtomicU64,
 }
 
 impl RequestQuota {
-    /// Measures a request, if there are quotas.
+    /// Starts the accounting. Returns `None` if no quota can apply.
     pub(crate) fn begin(
         state: &Arc<BrokerState>,
         connection: &ConnectionContext,
@@ -99,13 +102,13 @@ impl RequestQuota {
         connection: &ConnectionContext,
         client_id: Option<&Str>,
     ) -> Option<Arc<Self>> {
-        // Before the login it is not known whose quota counts.
-        let is_outside = || {
+        // Before authentication the principal, and so the quota, is unknown.
+        let awaits_authentication = || {
             connection.principal.is_none()
                 && state.config.logins.contains_key(&*connection.listener)
         };
-        let is_measured = state.quotas.is_limited() && !is_outside();
-        is_measured.then(|| {
+        let is_enforced = state.quotas.is_limited() && !awaits_authentication();
+        is_enforced.then(|| {
             Arc::new(Self {
                 state: Arc::clone(state),
                 principal: connection.principal.clone(),
@@ -113,12 +116,12 @@ impl RequestQuota {
                 client_id: client_id.map(|id| Str::from(&**id)),
                 begun: state.clock.monotonic(),
                 worked_us: AtomicU64::new(0),
-                pause_ms: AtomicU64::new(0),
+                throttle_time_ms: AtomicU64::new(0),
             })
         })
     }
 
-    /// The request waits for others from now on, or is answered.
+    /// Called when the handler returns. Time that the request waits after this does not count.
     pub(crate) fn on_dispatched(&self) {
         let worked_us = u64::try_from(self.worked().as_micros()).unwrap_or(u64::MAX);
         self.worked_us.store(worked_us.max(1), Ordering::Relaxed);
@@ -143,7 +146,8 @@ impl RequestQuota {
         self.use_up(kind, bytes as f64);
     }
 
-    /// How many bytes the client may fetch at once. With more, its pause could outlast its patience.
+    /// How many bytes the client may fetch at once. A larger fetch could be throttled for longer than the client's
+    /// request timeout.
     pub(crate) fn fetch_bytes_max(&self) -> usize {
         let saved_seconds = self.state.quotas.saved_seconds();
         let bytes = self
@@ -157,23 +161,22 @@ impl RequestQuota {
         bytes.map_or(usize::MAX, |bytes| bytes as usize)
     }
 
-    /// Whether the client has to pause for what it has fetched before. As in Kafka, it gets no records until then, whatever
-    /// connection it asks on.
-    pub(crate) fn owes_for_fetches(&self) -> bool {
+    /// Whether the client is still throttled for earlier fetches. As in Kafka, it then gets no records on any connection.
+    pub(crate) fn is_fetch_throttled(&self) -> bool {
         self.use_up(Kind::Fetch, 0.0);
-        !self.pause().is_zero()
+        !self.throttle_time().is_zero()
     }
 
-    /// How long the client has to pause for what was counted so far.
-    pub(crate) fn pause(&self) -> Duration {
-        Duration::from_millis(self.pause_ms.load(Ordering::Relaxed))
+    /// The throttle time for the usage recorded so far.
+    pub(crate) fn throttle_time(&self) -> Duration {
+        Duration::from_millis(self.throttle_time_ms.load(Ordering::Relaxed))
     }
 
-    /// Counts the time that the request took, and returns how long the client has to pause for everything.
+    /// Records the request's processing time, and returns the longest throttle time of all its quotas.
     pub(crate) fn finish(&self) -> Duration {
         let percent = 100.0 * self.worked().as_secs_f64();
         self.use_up(Kind::Requests, percent);
-        self.pause()
+        self.throttle_time()
     }
 
     fn use_up(&self, kind: Kind, used: f64) {
@@ -181,8 +184,9 @@ impl RequestQuota {
             return;
         };
         let now = self.state.clock.monotonic();
-        let pause = self.state.quotas.take(kind, &share, used, now);
-        let pause_ms = u64::try_from(pause.as_millis()).unwrap_or(u64::MAX);
-        self.pause_ms.fetch_max(pause_ms, Ordering::Relaxed);
+        let throttle_time = self.state.quotas.take(kind, &share, used, now);
+        let throttle_time_ms = u64::try_from(throttle_time.as_millis()).unwrap_or(u64::MAX);
+        self.throttle_time_ms
+            .fetch_max(throttle_time_ms, Ordering::Relaxed);
     }
 }

@@ -1,31 +1,31 @@
-//! What a broker is busy with while it serves no clients yet, or not any more.
+//! The stages of a broker's startup and shutdown. Kafka: `BrokerState`.
 
 use std::fmt;
 
-/// For people who wait for the broker. `Display` is the sentence for them, as in "recovering logs: 3 of 10".
+/// The stage of a broker. `Display` gives a status line for operators, such as "recovering logs: 3 of 10".
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Stage {
-    /// The controllers have not let it in yet.
+    /// The controller has not accepted the broker's registration yet.
     #[default]
     Registering,
-    /// It reads the metadata log.
+    /// The broker is catching up with the metadata log.
     ReadingMetadata,
-    /// It opens its logs. After a crash it reads their ends, which may take long.
+    /// The broker is opening its logs. After a crash this includes log recovery, which may take long.
     OpeningLogs {
         /// Logs that are open, or that cannot be opened.
         done: usize,
         /// Logs that were found.
         found: usize,
     },
-    /// The controllers do not let it lead or serve yet.
+    /// The controller has not unfenced the broker yet.
     Fenced,
-    /// Its disks take no more records. Others lead, if there are any.
+    /// The broker's disks are full. Other replicas lead, where there are any.
     NoRoom,
-    /// It serves clients.
+    /// The broker serves clients.
     Serving,
-    /// Others take over what it leads.
+    /// Controlled shutdown: leaderships are moving to other brokers.
     HandingOver,
-    /// It finishes requests, then writes and closes its logs.
+    /// The broker finishes its requests, then flushes and closes its logs.
     ClosingLogs,
 }
 

@@ -1,4 +1,4 @@
-//! What every request may look at: one per broker, shared by all connections.
+//! The state of one broker, shared by all its connections and tasks.
 
 use std::fmt;
 use std::sync::Arc;
@@ -234,13 +234,12 @@ impl BrokerState {
         &self.cluster_id
     }
 
-    /// What the cluster has decided, as far as this broker knows. Take it once per request: two calls
-    /// may see two images.
+    /// The current metadata image. Take it once per request, because two calls may return different images.
     pub(crate) fn image(&self) -> Guard<Arc<MetadataImage>> {
         self.metadata_cache.newest()
     }
 
-    /// Shows another image to requests. For the metadata observer alone.
+    /// Makes an image visible to requests. Only the metadata observer calls this.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>) {
         self.recently_lost.on_image(&image, self.clock.monotonic());
         self.quotas.on_image(&image);

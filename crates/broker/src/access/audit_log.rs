@@ -15,11 +15,11 @@ use security::Principal;
 use security::acl::{Operation, ResourceKind};
 use tracing::info;
 
-/// Lines about denials within a second, of all principals together.
+/// The most lines about denials per second, for all principals together.
 const DENIALS_MAX: u32 = 20;
-/// Lines about changes within a second, for each principal and API.
+/// The most lines about changes per second, for each principal and API.
 const CHANGES_MAX: u32 = 200;
-/// Principals and committers that are remembered.
+/// The most principals and committers that are tracked.
 const REMEMBERED_MAX: usize = 10_000;
 
 /// Writes the audit lines of one broker.
@@ -39,7 +39,7 @@ struct LineBudget {
 }
 
 impl LineBudget {
-    /// How many lines were left out before this one; `None` if it is left out itself.
+    /// Returns how many lines were suppressed before this one, or `None` if this one is suppressed.
     fn take(&mut self, now: Duration, max: u32) -> Option<u32> {
         let mut left_out = 0;
         if self.second != now.as_secs() {

@@ -1,4 +1,4 @@
-//! The certificates of listeners with TLS: read at the start, and again when their files change.
+//! The certificates of TLS listeners, which are read at startup and reloaded when their files change.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ pub fn check(config: &ServerConfig) -> Result<(), BrokerError> {
     listeners.try_for_each(|listener| read(config, listener).map(drop))
 }
 
-/// The certificates of this listener, if it has TLS. Looks at those for its identity provider, too. Blocks.
+/// Reads the listener's certificates, if it has TLS, and checks those for its identity provider. Blocks.
 pub(crate) fn read(
     config: &ServerConfig,
     listener: &Listener,
@@ -41,7 +41,7 @@ pub(crate) fn settings(properties: &Properties, listener: &Listener) -> Result<S
     Ok(settings.with_sasl(listener.protocol.has_sasl()))
 }
 
-/// Reads changed files again, until `stop`.
+/// Reloads changed files until `stop`.
 ///
 /// # Cancel safety
 /// Dropping the future ends it.

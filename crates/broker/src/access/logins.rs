@@ -1,5 +1,5 @@
-//! How clients log in where a listener has SASL: the users of PLAIN from its JAAS line, those of SCRAM and delegation
-//! tokens from the metadata, those of OAUTHBEARER from an identity provider.
+//! SASL authentication. PLAIN users come from the listener's JAAS configuration, SCRAM users and delegation tokens from
+//! the metadata, and the keys for OAUTHBEARER from an OIDC identity provider.
 
 use std::collections::{BTreeMap, HashMap};
 use std::convert::Infallible;
@@ -26,7 +26,7 @@ use crate::state::BrokerState;
 /// A listener's PLAIN users with their passwords.
 pub(crate) type PlainUsers = Arc<Mutex<BTreeMap<String, String>>>;
 
-/// Looks at what a listener needs to reach its identity provider. Blocks.
+/// Checks the settings with which a listener reaches its identity provider. Blocks.
 ///
 /// # Errors
 /// [`BrokerError::Certificate`].
@@ -45,7 +45,7 @@ pub(crate) fn check(config: &ServerConfig, listener: &Listener) -> Result<(), Br
     })
 }
 
-/// The gate of the listener of that name.
+/// The SASL authenticator for the listener with this name.
 pub(crate) fn gate(
     state: &Arc<BrokerState>,
     listener: &str,
@@ -85,7 +85,7 @@ struct Issuer {
 }
 
 impl Issuer {
-    /// `None` if the settings cannot be used, which [`check`] has found before.
+    /// Returns `None` if the settings are invalid, which [`check`] has reported at startup.
     fn new(listener: &str, tokens: &Tokens) -> Option<Self> {
         let schedule = Schedule {
             refresh: tokens.refresh,
@@ -107,18 +107,18 @@ impl Issuer {
 struct Users {
     state: Arc<BrokerState>,
     passwords: PlainUsers,
-    /// Unknown users get keys that follow from it while the cluster has no users.
+    /// The seed for the fake SCRAM credentials of unknown users, while the cluster has no real user.
     secret: [u8; 32],
     token_keys: Mutex<TokenKeys>,
     issuer: Option<Issuer>,
 }
 
-/// The keys of the delegation tokens that clients have shown. It takes milliseconds to make them.
+/// A cache of the SCRAM credentials of delegation tokens, because deriving them takes milliseconds.
 type TokenKeys = HashMap<(Hash, Arc<str>), Credential>;
 
 impl Users {
-    /// The keys of that token. Its salt is the one of an unknown user, so that it does not tell whether there is such a
-    /// token. `None` if the node has no `delegation.token.secret.key`, or another one.
+    /// The SCRAM credential of a token. It has the salt of an unknown user, which hides whether the token exists.
+    /// Returns `None` if the node has no `delegation.token.secret.key`, or a different one.
     fn keys_of(&self, hash: Hash, token: &Token) -> Option<Credential> {
         let key = (hash, Arc::clone(&token.id));
         if let Some(known) = self.token_keys.lock().get(&key) {
@@ -136,7 +136,7 @@ impl Users {
         let credential = secret.credential_of(hash, token, salt, iterations)?;
         let image = self.state.image();
         let mut keys = self.token_keys.lock();
-        // Both hashes of each token, and as many that are gone.
+        // The cache has room for both hashes of each token, and for as many entries of removed tokens.
         if keys.len() >= 4 * image.token_count().max(1) {
             keys.retain(|(_, id), _| image.token(id).is_some());
         }
@@ -144,7 +144,7 @@ impl Users {
         Some(credential)
     }
 
-    /// The keys of a user, or of a token, that there is not.
+    /// A fake SCRAM credential for a user or token that does not exist.
     fn unknown(&self, hash: Hash, name: &str) -> Credential {
         let image = self.state.image();
         // All brokers have the same users, so they make up the same salt, and ask for the iterations of a real user.

@@ -1,4 +1,4 @@
-//! The principal of a request, and what it may do.
+//! Authentication and authorization: a listener's TLS and SASL settings, a request's principal, and the audit log.
 
 pub(crate) mod audit_log;
 pub(crate) mod certificates;
@@ -19,7 +19,7 @@ use crate::state::BrokerState;
 
 static ANONYMOUS: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
 
-/// Who asks, kept for an answer that comes later.
+/// The principal and host of a client, kept to authorize a delayed response. Kafka: `AuthorizableRequestContext`.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientIdentity {
     principal: Option<Arc<Principal>>,
@@ -39,12 +39,12 @@ impl ClientIdentity {
         Self { principal, host }
     }
 
-    /// Who, and from where.
+    /// The principal and the host.
     pub(crate) fn named(&self) -> (&Principal, IpAddr) {
         (self.principal.as_deref().unwrap_or(&ANONYMOUS), self.host)
     }
 
-    /// What they may do at that image.
+    /// The authorizer for this client, with the ACLs of `image`.
     pub(crate) fn guard<'a>(
         &'a self,
         state: &'a BrokerState,
@@ -54,17 +54,17 @@ impl ClientIdentity {
     }
 }
 
-/// The name of the client's user.
+/// The principal's name, or `ANONYMOUS` for an unauthenticated client.
 pub(crate) fn name_of(principal: Option<&Principal>) -> &str {
     principal.unwrap_or(&ANONYMOUS).name()
 }
 
-/// Who the client of a connection is.
+/// The principal of a connection.
 pub(crate) fn principal(connection: &ConnectionContext) -> &Principal {
     connection.principal.as_deref().unwrap_or(&ANONYMOUS)
 }
 
-/// What the client of a connection may do at that image.
+/// The authorizer for the client of a connection, with the ACLs of `image`.
 pub(crate) fn guard_of<'a>(
     state: &'a BrokerState,
     image: &'a MetadataImage,

@@ -6,7 +6,6 @@
 //! the connection and must not block.
 
 mod about;
-mod asking;
 mod charts;
 mod events;
 mod lag;
@@ -20,11 +19,11 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use net::server::{Answer, ConnectionContext, Reply};
 use protocol::ask::{self, ANSWER_BYTES_MAX, QUESTION_BYTES_MAX, Question};
+use security::acl::{Guard, Operation, ResourceKind};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use types::ErrorCode;
 
-use self::asking::{Asking, Refused};
 use crate::access::ClientIdentity;
 use crate::quota::RequestQuota;
 use crate::state::BrokerState;
@@ -59,14 +58,14 @@ pub(super) fn handle(
     let Ok(question) = Question::decode(frame) else {
         return Reply::Close("malformed request");
     };
-    let metered = RequestQuota::of_client(state, connection, question.client_id.as_ref());
+    let quota = RequestQuota::of_client(state, connection, question.client_id.as_ref());
     let asking = Asking {
         state: Arc::clone(state),
         identity: ClientIdentity::of(connection),
     };
     let answering = route(asking, &question);
-    if let Some(metered) = &metered {
-        metered.on_dispatched();
+    if let Some(quota) = &quota {
+        quota.on_dispatched();
     }
     let correlation_id = question.correlation_id;
     Reply::Later(Box::pin(async move {
@@ -81,7 +80,7 @@ pub(super) fn handle(
         };
         Some(Answer {
             frame: answer.encode().ok()?,
-            pause: metered.map_or(Duration::ZERO, |it| it.finish()),
+            pause: quota.map_or(Duration::ZERO, |quota| quota.finish()),
         })
     }))
 }
@@ -114,4 +113,55 @@ where
         }
         Ok(json.into())
     }))
+}
+
+/// The context of a request: the broker and the client.
+#[derive(Clone, Debug)]
+struct Asking {
+    state: Arc<BrokerState>,
+    identity: ClientIdentity,
+}
+
+impl Asking {
+    /// Calls `look` with the client's authorizer, to filter a response by the current ACLs.
+    fn with_guard<T>(&self, look: impl FnOnce(Guard<'_>) -> T) -> T {
+        let image = Arc::clone(&self.state.image());
+        look(self.identity.guard(&self.state, &image))
+    }
+
+    /// Checks that the client may do this.
+    ///
+    /// # Errors
+    /// Kafka's code for that kind of resource.
+    fn require(
+        &self,
+        operation: Operation,
+        resource: ResourceKind,
+        name: &str,
+    ) -> Result<(), Refused> {
+        if self.with_guard(|guard| guard.may(operation, resource, name)) {
+            return Ok(());
+        }
+        let code = match resource {
+            ResourceKind::Topic => ErrorCode::TopicAuthorizationFailed,
+            ResourceKind::Group => ErrorCode::GroupAuthorizationFailed,
+            _ => ErrorCode::ClusterAuthorizationFailed,
+        };
+        let message = format!("this needs the permission {operation} on the {resource}");
+        Err(Refused::new(code, message))
+    }
+}
+
+/// Why a question is not answered.
+#[derive(Debug)]
+struct Refused {
+    code: ErrorCode,
+    message: String,
+}
+
+impl Refused {
+    fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self { code, message }
+    }
 }

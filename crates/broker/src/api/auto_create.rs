@@ -1,4 +1,4 @@
-//! Creates topics on first use, in the background.
+//! Describes the topics that a request creates on first use. [`crate::auto_create`] sends them to the controller.
 
 use config::server::ServerConfig;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};

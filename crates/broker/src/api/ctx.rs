@@ -1,4 +1,4 @@
-//! What a handler sees of its request's surroundings, and how it answers.
+//! The context of a request: authorization, and the ways to respond at once or later.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,17 +22,17 @@ use crate::broker_metrics::requests::Timed;
 use crate::quota::RequestQuota;
 use crate::state::BrokerState;
 
-/// One request's surroundings.
+/// The context of one request. Kafka: `RequestContext`.
 #[derive(Debug)]
 pub(crate) struct Ctx<'a> {
     /// The broker. Clone the `Arc` into futures.
     pub(crate) state: &'a Arc<BrokerState>,
-    /// Who asks, through which listener.
+    /// The client's principal, address and listener.
     pub(crate) connection: &'a ConnectionContext,
     /// The request's header; its version is one that the API has.
     pub(crate) header: &'a RequestHeader,
     /// Counts what the request uses of the client's quotas, if there are any.
-    pub(crate) metered: Option<&'a Arc<RequestQuota>>,
+    pub(crate) quota: Option<&'a Arc<RequestQuota>>,
     /// Counts the request's time and its error.
     pub(crate) timed: Timed,
 }
@@ -43,34 +43,32 @@ impl Ctx<'_> {
         self.header.api_version
     }
 
-    /// What the cluster has decided. Take it once per request.
+    /// The current metadata image. Take it once per request.
     pub(crate) fn image(&self) -> Guard<Arc<MetadataImage>> {
         self.state.image()
     }
 
-    /// Who asks.
+    /// The client's principal.
     pub(crate) fn principal(&self) -> &Principal {
         access::principal(self.connection)
     }
 
-    /// What the client may do at that image.
+    /// The authorizer for this client, with the ACLs of `image`.
     pub(crate) fn guard<'a>(&'a self, image: &'a MetadataImage) -> acl::Guard<'a> {
         access::guard_of(self.state, image, self.connection)
     }
 
-    /// Whether the client may do what it asked for. If not, that is written down.
+    /// Authorizes an operation, and writes a denial to the audit log.
     pub(crate) fn may(&self, operation: Operation, resource: ResourceKind, name: &str) -> bool {
         if self.state.config.access.is_none() {
             return true;
         }
         let may = self.guard(&self.image()).may(operation, resource, name);
         if !may {
-            let identity = (self.principal(), self.connection.peer.ip());
+            let client = (self.principal(), self.connection.peer.ip());
             let (state, wanted) = (self.state, (operation, resource, name));
             let now = state.clock.monotonic();
-            state
-                .audit
-                .denied(now, identity, self.header.api_key, wanted);
+            state.audit.denied(now, client, self.header.api_key, wanted);
         }
         may
     }
@@ -140,7 +138,7 @@ impl Ctx<'_> {
             correlation_id: self.header.correlation_id,
             api_key: self.header.api_key,
             version: self.header.api_version,
-            metered: self.metered.cloned(),
+            quota: self.quota.cloned(),
             timed: self.timed.clone(),
         }
     }
@@ -148,13 +146,16 @@ impl Ctx<'_> {
     /// Answers a request that has no response.
     pub(crate) fn respond_nothing(&self) -> Reply {
         // As in Kafka, only its bytes count.
-        let pause = self.metered.map_or(Duration::ZERO, |it| it.pause());
-        self.timed.finish(Some(ErrorCode::None.to_wire()), pause);
-        match pause {
+        let throttle_time = self
+            .quota
+            .map_or(Duration::ZERO, |quota| quota.throttle_time());
+        self.timed
+            .finish(Some(ErrorCode::None.to_wire()), throttle_time);
+        match throttle_time {
             Duration::ZERO => Reply::None,
-            pause => Reply::Now(Answer {
+            throttle_time => Reply::Now(Answer {
                 frame: Segments::default(),
-                pause,
+                pause: throttle_time,
             }),
         }
     }
@@ -177,25 +178,21 @@ impl Ctx<'_> {
         Reply::Later(Box::pin(async move { responder.encode(&response.await) }))
     }
 
-    /// Goes on with the request when the future is done. The connection's later requests wait until then.
+    /// Resumes the request when the future is done. The connection's later requests wait until then (backpressure).
     pub(crate) fn defer<T>(
         &self,
         awaited: impl Future<Output = T> + Send + 'static,
         resume: impl FnOnce(&Ctx<'_>, T) -> Reply + Send + 'static,
     ) -> Reply {
         let (state, connection) = (Arc::clone(self.state), self.connection.clone());
-        let (header, metered, timed) = (
-            self.header.clone(),
-            self.metered.cloned(),
-            self.timed.clone(),
-        );
+        let (header, quota, timed) = (self.header.clone(), self.quota.cloned(), self.timed.clone());
         Reply::Deferred(Box::pin(async move {
             let outcome = awaited.await;
             let ctx = Ctx {
                 state: &state,
                 connection: &connection,
                 header: &header,
-                metered: metered.as_ref(),
+                quota: quota.as_ref(),
                 timed,
             };
             resume(&ctx, outcome)
@@ -210,7 +207,7 @@ pub(crate) struct Responder {
     api_key: ApiKey,
     /// The version of the request and its response.
     pub(crate) version: i16,
-    metered: Option<Arc<RequestQuota>>,
+    quota: Option<Arc<RequestQuota>>,
     pub(crate) timed: Timed,
 }
 
@@ -218,29 +215,32 @@ impl Responder {
     /// The whole frame. `None` if the response has a field that this version cannot say, which is a
     /// mistake of ours: it is logged, and the connection ends.
     pub(crate) fn encode<M: Message>(&self, response: &M) -> Option<Answer> {
-        let pause = self.pause().max(response.pause());
-        let frame = if pause.is_zero() {
+        let throttle_time = self.throttle_time().max(response.pause());
+        let frame = if throttle_time.is_zero() {
             self.encode_as_it_is(response)
         } else {
             let mut response = response.clone();
-            response.set_pause(pause);
+            response.set_pause(throttle_time);
             self.encode_as_it_is(&response)
         };
         let first_error_code = frame.as_ref().map(Segments::first_error_code);
-        self.timed.finish(first_error_code, pause);
-        frame.map(|frame| Answer { frame, pause })
+        self.timed.finish(first_error_code, throttle_time);
+        frame.map(|frame| Answer {
+            frame,
+            pause: throttle_time,
+        })
     }
 
-    /// How long the client has to pause.
-    fn pause(&self) -> Duration {
-        let metered = self.metered.as_ref();
-        metered.map_or(Duration::ZERO, |it| it.finish())
+    /// Finishes the quota accounting and returns the throttle time.
+    fn throttle_time(&self) -> Duration {
+        let quota = self.quota.as_ref();
+        quota.map_or(Duration::ZERO, |quota| quota.finish())
     }
 
     /// Counts the bytes of records that are sent.
     pub(crate) fn count_fetched(&self, bytes: usize) {
-        if let Some(metered) = &self.metered {
-            metered.count(Kind::Fetch, bytes);
+        if let Some(quota) = &self.quota {
+            quota.count(Kind::Fetch, bytes);
         }
     }
 
@@ -264,10 +264,13 @@ impl Responder {
     /// The whole frame around a body that was encoded elsewhere.
     pub(crate) fn encode_body(&self, body: Bytes) -> Option<Answer> {
         let (key, version) = (self.api_key, self.version);
-        let (body, pause) = with_pause(key, version, body, self.pause());
-        self.timed.finish(None, pause);
+        let (body, throttle_time) = with_throttle_time(key, version, body, self.throttle_time());
+        self.timed.finish(None, throttle_time);
         match frame::encode_response_with_body(self.correlation_id, key, version, &body) {
-            Ok(frame) => Some(Answer { frame, pause }),
+            Ok(frame) => Some(Answer {
+                frame,
+                pause: throttle_time,
+            }),
             Err(error) => {
                 error!(api = %key, version, %error, "response cannot be encoded");
                 None
@@ -276,9 +279,10 @@ impl Responder {
     }
 }
 
-/// Adds a pause to the one that the controller has written into a body. Returns the longer one.
-fn with_pause(key: ApiKey, version: i16, body: Bytes, own: Duration) -> (Bytes, Duration) {
-    // It is the first field, but in the answers about tokens the last one, before the tags that there are since version 2.
+/// Raises the throttle time in a body that the controller has encoded to at least `own`, and returns it.
+fn with_throttle_time(key: ApiKey, version: i16, body: Bytes, own: Duration) -> (Bytes, Duration) {
+    // The throttle time is the first field, except in delegation token responses. There it is the last one, followed by
+    // the tagged fields since version 2.
     let at = match key {
         ApiKey::CreateDelegationToken
         | ApiKey::RenewDelegationToken
@@ -312,17 +316,17 @@ mod tests {
 
     use super::*;
 
-    /// What the client is told, and how long it is ignored.
+    /// The throttle time in the response, and that applied to the connection.
     fn told<R: Request>(version: i16, response: &R::Response, own_ms: u64) -> (i32, u128) {
         let body = frame::encode_response_body(response, version).expect("encoded");
         let own = Duration::from_millis(own_ms);
-        let (body, pause) = with_pause(R::KEY, version, body.to_bytes(), own);
+        let (body, throttle_time) = with_throttle_time(R::KEY, version, body.to_bytes(), own);
         let response = frame::decode_body::<R::Response>(body, version).expect("intact");
-        (response.throttle_time_ms(), pause.as_millis())
+        (response.throttle_time_ms(), throttle_time.as_millis())
     }
 
     #[test]
-    fn the_longer_pause_counts_and_is_told() {
+    fn the_response_has_the_longer_throttle_time() {
         let topics = CreateTopicsResponse {
             throttle_time_ms: 5,
             ..CreateTopicsResponse::default()

@@ -38,7 +38,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FetchRequest) -> Reply {
         Ok(plan) => plan,
         Err(code) => return refuse(ctx, code),
     };
-    if ctx.metered.is_some_and(|it| it.owes_for_fetches()) {
+    if ctx.quota.is_some_and(|quota| quota.is_fetch_throttled()) {
         return ctx.respond(&FetchResponse {
             session_id: plan.session_id(),
             ..FetchResponse::default()
@@ -76,7 +76,10 @@ fn terms(ctx: &Ctx<'_>, request: &FetchRequest) -> Terms {
     Terms {
         version: ctx.version(),
         is_committed_only: request.isolation_level == 1,
-        max_bytes: max_bytes.min(ctx.metered.map_or(usize::MAX, |it| it.fetch_bytes_max())),
+        max_bytes: max_bytes.min(
+            ctx.quota
+                .map_or(usize::MAX, |quota| quota.fetch_bytes_max()),
+        ),
         may_follow: ctx.version() >= FIRST_VERSION_WITH_RACK,
         // A copy: a slice would keep the connection's read buffer for as long as the fetch waits.
         rack: (is_by_rack && !request.rack_id.is_empty()).then(|| (*request.rack_id).into()),

@@ -33,7 +33,7 @@ fn ask(ctx: &Ctx<'_>, request: &Request) -> Asked {
     ask_with(ctx, request, VerificationGuard::UNASKED)
 }
 
-/// The ticket is for offsets in a transaction.
+/// The guard is for offsets in a transaction.
 fn ask_with(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> Asked {
     let operation = match request {
         Request::OffsetFetch { .. } | Request::Describe(_) | Request::ConsumerDescribe(_) => {

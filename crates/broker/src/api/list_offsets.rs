@@ -90,7 +90,7 @@ struct Search {
     place: (usize, usize),
     reader: LogReader,
     sought: Sought,
-    /// End (exclusive) of what the asker may see.
+    /// End (exclusive) of what the client may see.
     up_to: Offset,
     high_watermark: Offset,
     /// The code while the end of what may be seen is not known.
@@ -248,7 +248,7 @@ impl ClientIdentity<'_> {
         Ok(None)
     }
 
-    /// End (exclusive) of what the asker may see.
+    /// End (exclusive) of what the client may see.
     fn end_of(&self, readable: &Readable) -> Offset {
         if self.is_committed_only {
             readable.last_stable_offset

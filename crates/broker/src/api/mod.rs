@@ -201,20 +201,20 @@ impl Service for KafkaService {
             Ok(header) => {
                 let requests = &self.state.metrics.requests;
                 let timed = requests.begin(header.api_key, header.api_version);
-                let metered = RequestQuota::begin(&self.state, connection, &header);
-                if let (ApiKey::Produce, Some(metered)) = (header.api_key, &metered) {
-                    metered.count(Kind::Produce, bytes);
+                let quota = RequestQuota::begin(&self.state, connection, &header);
+                if let (ApiKey::Produce, Some(quota)) = (header.api_key, &quota) {
+                    quota.count(Kind::Produce, bytes);
                 }
                 let ctx = Ctx {
                     state: &self.state,
                     connection,
                     header: &header,
-                    metered: metered.as_ref(),
+                    quota: quota.as_ref(),
                     timed,
                 };
                 let reply = route(&ctx, &mut reader);
-                if let Some(metered) = metered {
-                    metered.on_dispatched();
+                if let Some(quota) = quota {
+                    quota.on_dispatched();
                 }
                 reply
             }

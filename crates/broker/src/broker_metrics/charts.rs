@@ -1,11 +1,11 @@
-//! The last hour of this broker in a few figures, for the console. About 100 KB of memory.
+//! One hour of samples for the console's charts, in about 100 KB of memory.
 
 use std::collections::VecDeque;
 
 use parking_lot::Mutex;
 use types::TimestampMs;
 
-/// Between two samples. Their times are multiples of it, so that those of all brokers can be added.
+/// The sampling interval. Sample times are multiples of it, so that the samples of all brokers can be summed.
 pub(crate) const EVERY_MS: i64 = 5000;
 /// Older samples are dropped.
 const KEPT_MS: i64 = 3_600_000;

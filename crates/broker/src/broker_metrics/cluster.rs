@@ -1,4 +1,4 @@
-//! What every broker knows of the cluster. One of them tells it, or a dashboard's sum would count it several times.
+//! Cluster-wide metrics. Only one broker exports them, so that a dashboard's sum counts them once.
 
 use metadata::MetadataImage;
 use metrics::names::cluster as names;
@@ -6,7 +6,7 @@ use metrics::{Page, Subject};
 
 use crate::state::BrokerState;
 
-/// Whether this is the broker in service with the lowest id. Without its lease, another one may be that by now.
+/// Whether this is the unfenced broker with the lowest id. Once its lease has expired, another broker may be.
 pub(super) fn is_told_here(state: &BrokerState, image: &MetadataImage) -> bool {
     let in_service = image.brokers().filter(|broker| !broker.fenced);
     in_service.map(|broker| broker.id).min() == Some(state.node_id())

@@ -1,4 +1,4 @@
-//! Log directories, and how their logs were opened.
+//! Metrics of log directories and of log recovery.
 
 use metrics::Page;
 use metrics::names::disks as names;
@@ -6,7 +6,7 @@ use storage::disk::Space;
 
 use crate::state::BrokerState;
 
-/// Asks the file systems of the directories that are online.
+/// Queries the file systems of the online directories.
 pub(super) fn write(state: &BrokerState, page: &mut Page<'_>, log_bytes: u64) {
     let dirs = state.log_dirs.spaces();
     let offline = dirs.iter().filter(|(dir, _)| dir.offline.is_some());

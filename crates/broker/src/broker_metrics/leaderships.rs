@@ -1,10 +1,10 @@
-//! What happens to the partitions that this broker leads.
+//! Counters of changes to the partitions that this broker leads.
 
 use metadata::{Delta, MetadataImage};
 use metrics::Counter;
 use types::NodeId;
 
-/// Changes of partitions that are led here afterwards. Each change is so counted by one broker.
+/// A change counts on the broker that leads the partition afterwards, and so only once in the cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Leaderships {
     pub(crate) elected: Counter,

@@ -1,4 +1,4 @@
-//! Connections, logins and memory budgets.
+//! Metrics of connections, authentications and memory budgets.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,6 +1,13 @@
-//! What the broker counts and remembers of itself. [`measuring`](crate::broker_metrics) reads it.
+//! The broker's metrics, for `/metrics` and for the console's charts.
 //!
-//! The path of a record pays for relaxed counters. Whatever can be looked up, such as sizes and offsets, is not kept here.
+//! ```text
+//!  counters in BrokerMetrics ─┬─► Scrape ─► /metrics
+//!  a scan of all replicas    ─┼─► Sampler, every 5 s on a housekeeping thread ─► charts
+//!  consumer lag              ─┴─► lag history
+//! ```
+//!
+//! The path of a record pays only for relaxed counters. Sizes and offsets are read during the scrape, and nothing here
+//! has a timer of its own.
 
 pub(crate) mod charts;
 mod cluster;
@@ -26,7 +33,7 @@ pub use process::Process;
 pub(crate) use sampler::Sampler;
 pub(crate) use scrape::Scrape;
 
-/// What one broker has counted and remembers. Shared.
+/// The counters and histories of one broker.
 #[derive(Debug)]
 pub(crate) struct BrokerMetrics {
     pub(crate) registry: Arc<Registry>,
@@ -53,7 +60,7 @@ impl BrokerMetrics {
     }
 }
 
-/// A limit of the configuration, which is never negative.
+/// Converts a configured limit, which is never negative.
 pub(crate) fn limit(configured: i32) -> usize {
     usize::try_from(configured).unwrap_or(0)
 }

@@ -1,4 +1,4 @@
-//! The series of single partitions.
+//! Per-partition metrics.
 
 use metrics::names::partitions as names;
 use metrics::{Family, Labels, Page, Subject, Value};
@@ -8,14 +8,14 @@ use super::replicas::{Seen, is_under_replicated};
 
 type Figure = fn(&Seen<'_>) -> Option<Value>;
 
-/// What every replica tells.
+/// The metrics that every replica exports.
 const OF_LOG: [(&Family, Figure); 3] = [
     (&names::LOG_SIZE, |it| Some(it.log?.size_bytes.into())),
     (&names::LOG_START, |it| Some(it.log?.start_offset.into())),
     (&names::LOG_END, |it| Some(it.log?.end_offset.into())),
 ];
 
-/// What one broker tells.
+/// The metrics that only one broker exports for each partition.
 #[rustfmt::skip] // One family, one line.
 const OF_WHOLE: [(&Family, Figure); 13] = [
     (&names::AT_MIN_ISR, |it| Some(it.is_at_min_isr().into())),
@@ -33,7 +33,7 @@ const OF_WHOLE: [(&Family, Figure); 13] = [
     (&names::EXPORTER_UNDER_REPLICATED, |it| Some(is_under_replicated(it.registration).into())),
 ];
 
-/// Writes those of the partitions whose topics the reader may see. Those of a topic follow each other.
+/// Writes the partitions whose topics the reader may see. The partitions of a topic must be adjacent.
 pub(super) fn write(page: &mut Page<'_>, partitions: &[Seen<'_>]) {
     let mut shown = Vec::with_capacity(partitions.len());
     for of_topic in partitions.chunk_by(|a, b| a.topic.id() == b.topic.id()) {

@@ -1,4 +1,4 @@
-//! What the kernel knows of this process.
+//! Process metrics from `/proc`.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use rustix::process::{Resource, getrlimit};
 use storage::disk::SYNCS;
 use types::{Clock, SystemClock};
 
-/// This process. Also for nodes that are no brokers.
+/// The metrics of this process. Controller-only nodes export them too.
 #[derive(Debug)]
 pub struct Process {
     version: &'static str,
@@ -50,7 +50,7 @@ impl Source for Process {
             page.one(&names::FILES_MAX, max);
         }
         if let Ok(files) = fs::read_dir("/proc/self/fd") {
-            // One of them lists the others.
+            // One descriptor is that of the directory being listed.
             page.one(&names::OPEN_FILES, files.count().saturating_sub(1));
         }
         if let Some(usage) = Usage::read() {
@@ -62,7 +62,7 @@ impl Source for Process {
     }
 }
 
-/// What the process uses of the machine.
+/// The CPU time, threads and memory of this process.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Usage {
     pub(crate) cpu_s: f64,

@@ -1,4 +1,4 @@
-//! One look at every replica of this broker, and the sums of what it finds.
+//! Scans all replicas of this broker once, and aggregates their metrics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,17 +13,17 @@ use crate::partition::LogFigures;
 use crate::partition::traffic::Traffic;
 use crate::state::BrokerState;
 
-/// A partition of which this broker tells.
+/// A partition for which this broker exports metrics.
 #[derive(Debug)]
 pub(super) struct Seen<'a> {
     pub(super) topic: &'a TopicImage,
     pub(super) index: PartitionIndex,
     pub(super) registration: &'a PartitionRegistration,
     pub(super) min_isr: usize,
-    /// Whether this broker tells of the partition as a whole, and not only of its own log.
+    /// Whether this broker exports the metrics of the whole partition, and not only those of its own log.
     pub(super) is_told_whole: bool,
     pub(super) log: Option<LogFigures>,
-    /// Known where this broker leads.
+    /// Known only where this broker leads.
     pub(super) high_watermark: Option<Offset>,
 }
 
@@ -42,7 +42,7 @@ pub(super) fn is_under_replicated(registration: &PartitionRegistration) -> bool 
     registration.isr.len() < registration.replication_factor()
 }
 
-/// What the look has found, in the order of topics' names.
+/// The result of a scan, ordered by topic name.
 #[derive(Debug, Default)]
 pub(super) struct Census<'a> {
     pub(super) partitions: Vec<Seen<'a>>,
@@ -50,12 +50,12 @@ pub(super) struct Census<'a> {
     pub(super) topics: Vec<(&'a TopicImage, Arc<Traffic>)>,
     replica_count: usize,
     offline_count: usize,
-    /// By follower: the records that it lacks, and its longest time behind.
+    /// For each follower, its lag in records and its longest lag in time.
     lags: BTreeMap<NodeId, (i64, Duration)>,
 }
 
 impl<'a> Census<'a> {
-    /// Takes each replica's locks for a moment. With `tells_of_cluster`, partitions without a leader are seen, too.
+    /// Takes each replica's locks briefly. With `tells_of_cluster`, offline partitions are included.
     pub(super) fn take(
         state: &BrokerState,
         image: &'a MetadataImage,
@@ -69,7 +69,8 @@ impl<'a> Census<'a> {
             .any(|dir| dir.offline.is_some());
         let mut census = Self::default();
         for topic in image.topics() {
-            // For that number of replicas. Nearly always the same for all partitions, and it costs two lookups.
+            // Caches the min ISR for a replication factor. It is nearly always the same for all partitions, and costs
+            // two lookups.
             let mut min_isr = (usize::MAX, 0);
             for (index, registration) in topic.partitions() {
                 let is_here = registration.replicas.contains(&local);
@@ -151,7 +152,7 @@ impl<'a> Census<'a> {
         logs.map(|log| log.size_bytes).sum()
     }
 
-    /// How many of the partitions that this broker leads are like that.
+    /// Counts the partitions that this broker leads and that satisfy the predicate.
     fn count_led(&self, local: NodeId, is_so: impl Fn(&Seen<'_>) -> bool) -> usize {
         let all = self.partitions.iter();
         all.filter(|it| it.registration.leader == Some(local) && is_so(it))

@@ -1,4 +1,4 @@
-//! Requests by API: how many, how long, and how they end.
+//! Request metrics by API: counts, latencies and errors. Kafka: `RequestMetrics`.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -34,7 +34,7 @@ const FAILOVER_ERRORS: [(ApiKey, ErrorCode); 9] = [
     (ApiKey::Fetch, ErrorCode::KafkaStorageError),
 ];
 
-/// All APIs, by their numbers. Each gets its 3 KB of counters with its first request.
+/// The metrics of all APIs, indexed by API key. An API's 3 KB of counters are allocated on its first request.
 #[derive(Debug)]
 pub(crate) struct Requests(Box<[OnceLock<Arc<Api>>]>);
 
@@ -42,17 +42,17 @@ pub(crate) struct Requests(Box<[OnceLock<Arc<Api>>]>);
 struct Api {
     key: ApiKey,
     by_version: Box<[Counter]>,
-    /// By the error code plus one: the first is -1.
+    /// Indexed by the error code plus one, since the lowest code is -1.
     by_error: Box<[Counter]>,
     total: Durations,
-    /// Of fetches alone, which wait for records as long as the consumer likes.
+    /// The latencies of fetches without their wait for records, whose length the consumer chooses.
     without_wait: Durations,
     lately: Lately<Distribution>,
     throttled: Counter,
     throttled_ms: Counter,
 }
 
-/// One request, from its arrival to its response.
+/// Times one request from its arrival to its response.
 #[derive(Clone, Debug)]
 pub(crate) struct Timed {
     api: Arc<Api>,
@@ -186,7 +186,7 @@ impl Api {
         }
     }
 
-    /// Kafka has the fetches of consumers under a second name, and most dashboards ask for that.
+    /// Kafka also reports consumer fetches under a second name, which most dashboards query.
     fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
         let second = (self.key == ApiKey::Fetch).then_some("FetchConsumer");
         [self.key.name()].into_iter().chain(second)
@@ -206,8 +206,8 @@ impl Timed {
         self.woken = Instant::now();
     }
 
-    /// The response is ready. It tells the client to `pause`. `first_error_code` is `None` if that is not known.
-    pub(crate) fn finish(&self, first_error_code: Option<i16>, pause: Duration) {
+    /// Called when the response is ready. `first_error_code` is `None` if it is not known.
+    pub(crate) fn finish(&self, first_error_code: Option<i16>, throttle_time: Duration) {
         let (api, now) = (&*self.api, Instant::now());
         api.total.record(now - self.arrived);
         if api.key == ApiKey::Fetch {
@@ -217,10 +217,10 @@ impl Timed {
         if let Some(count) = first_error_code.and_then(by_error) {
             count.increment();
         }
-        if !pause.is_zero() {
+        if !throttle_time.is_zero() {
             api.throttled.increment();
             api.throttled_ms
-                .add(pause.as_millis().try_into().unwrap_or(0));
+                .add(throttle_time.as_millis().try_into().unwrap_or(0));
         }
     }
 }

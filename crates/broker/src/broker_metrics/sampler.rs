@@ -8,17 +8,17 @@ use metrics::{Distribution, real};
 use protocol::ApiKey;
 use types::TimestampMs;
 
+use super::charts::{EVERY_MS, Values};
 use super::process::Usage;
 use super::replicas::is_under_replicated;
-use crate::broker_metrics::charts::{EVERY_MS, Values};
 use crate::state::BrokerState;
 
-/// Adding up the logs takes each one's lock: it is not done more often.
+/// The shortest interval between two sums of the log sizes, which take the lock of every log.
 const SIZES_AGE_MIN: Duration = Duration::from_secs(30);
-/// Nor less often: retention shrinks logs without another sign, by default every 5 minutes.
+/// The longest such interval, because retention shrinks logs without notice, by default every 5 minutes.
 const SIZES_AGE_MAX: Duration = Duration::from_mins(5);
 
-/// Owned by the thread that calls it.
+/// Takes the samples. The housekeeping thread owns it.
 #[derive(Debug, Default)]
 pub(crate) struct Sampler {
     last: Option<Reading>,
@@ -29,7 +29,7 @@ pub(crate) struct Sampler {
 struct Reading {
     at_ms: TimestampMs,
     monotonic: Duration,
-    /// Those of the first six figures.
+    /// The counters behind the first six figures.
     counts: [u64; 6],
     produces: Distribution,
     fetches: Distribution,
@@ -37,7 +37,7 @@ struct Reading {
     replicas: Replicas,
 }
 
-/// What takes a look at every replica, and is kept while nothing happens.
+/// The figures that need a scan of all replicas. They are cached while nothing changes.
 #[derive(Clone, Copy, Debug)]
 struct Replicas {
     /// The image in which they were counted.
@@ -49,7 +49,7 @@ struct Replicas {
 #[derive(Clone, Copy, Debug)]
 struct Sizes {
     added_at: Duration,
-    /// The image, and the bytes that had been appended.
+    /// The metadata offset and the appended bytes when the sizes were summed.
     of: (MetadataOffset, u64),
     log_bytes: u64,
 }

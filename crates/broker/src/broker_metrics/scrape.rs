@@ -8,18 +8,18 @@ use metrics::{Labels, Lately, Page, Preparation, Source, Subject};
 use tokio::runtime::{Handle, RuntimeMetrics};
 use tokio::sync::watch;
 
+use super::limit;
 use super::replicas::Census;
 use super::{cluster, disks, lag, partitions, transactions};
-use crate::broker_metrics::limit;
 use crate::stage::Stage;
 use crate::state::BrokerState;
 
-/// Tells of one broker, as long as it is not dropped.
+/// Exports the metrics of one broker until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Scrape {
     state: Arc<BrokerState>,
     stage: watch::Receiver<Stage>,
-    /// Of the threads that serve clients.
+    /// The metrics of the runtime that serves clients.
     runtime: RuntimeMetrics,
     busy: Lately<Duration>,
 }

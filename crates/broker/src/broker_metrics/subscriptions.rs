@@ -1,4 +1,4 @@
-//! The subscriptions to client metrics in the metadata, and the clients that follow them.
+//! Client metrics subscriptions (KIP-714) and the clients that push them. Kafka: `ClientMetricsManager`.
 
 use std::sync::Arc;
 
@@ -20,9 +20,9 @@ const WAITING_PUSHES_MAX: usize = 128;
 #[derive(Debug)]
 pub(crate) struct Subscriptions {
     pub(crate) clients: Arc<Clients>,
-    /// Reads pushes. They need no permission and count for no quota, so they get one thread, and none that fetches need.
+    /// Decodes pushes. They need no ACL and count towards no quota, so they get a single thread of their own.
     pub(crate) reader: Workers,
-    /// What `clients` has got last. Patterns are compiled only when it changes.
+    /// The configs last given to `clients`. Patterns are compiled only when they change.
     configs: Mutex<Vec<Configs>>,
 }
 
@@ -44,13 +44,13 @@ impl Subscriptions {
         }
     }
 
-    /// Whether the cluster has any.
+    /// Whether the cluster has any subscription.
     pub(crate) fn exist(image: &MetadataImage) -> bool {
         let mut all = image.config_resources(ResourceKind::ClientMetrics);
         all.next().is_some()
     }
 
-    /// Another image is shown to requests.
+    /// Called before a new metadata image is published.
     pub(crate) fn on_image(&self, image: &MetadataImage) {
         let all = || image.config_resources(ResourceKind::ClientMetrics);
         let mut known = self.configs.lock();

@@ -1,4 +1,4 @@
-//! The series of transactions.
+//! Transaction metrics.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use metrics::names::transactions as names;
 use super::replicas::Seen;
 use crate::state::BrokerState;
 
-/// How much longer than any timeout a transaction is open before it counts as late. Kafka's.
+/// How long after the maximum timeout an open transaction counts as late, as in Kafka.
 const LATE_AFTER: Duration = Duration::from_mins(5);
 
 pub(super) fn write(state: &BrokerState, page: &mut Page<'_>, partitions: &[Seen<'_>]) {

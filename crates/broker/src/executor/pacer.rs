@@ -1,4 +1,4 @@
-//! How fast threads may work in the background.
+//! Limits the I/O rate of background threads. Kafka: `Throttler`.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::threads::StopSignal;
 /// Higher rates are no limit: no disk reads as fast.
 const RATE_MAX: f64 = 1e15;
 
-/// A rate that threads share. The bytes that they move are a debt, which time pays off.
+/// A rate limit that threads share. The bytes that they move are a debt, which decreases at the allowed rate.
 #[derive(Debug)]
 pub(crate) struct Pacer {
     clock: Arc<dyn Clock>,
@@ -22,9 +22,9 @@ pub(crate) struct Pacer {
 
 #[derive(Debug, Default)]
 struct Debt {
-    /// Bytes that were not paid off at `since`.
+    /// The debt in bytes at `since`.
     bytes: f64,
-    /// Monotonic.
+    /// On the monotonic clock.
     since: Duration,
 }
 
@@ -37,17 +37,17 @@ impl Pacer {
         }
     }
 
-    /// Ends all pauses, for good.
+    /// Ends all current and future waits.
     pub(crate) fn stop(&self) {
         self.signal.stop();
     }
 
-    /// Waits for that long, or until stopped. Returns whether to go on.
+    /// Sleeps for `pause`. Returns `Break` once the pacer is stopped.
     pub(crate) fn wait(&self, pause: Duration) -> ControlFlow<()> {
         self.signal.wait(pause)
     }
 
-    /// Called after so many bytes were moved: waits until they are paid off. Returns whether to go on.
+    /// Adds `bytes` to the debt and sleeps until it is paid off. Returns `Break` once the pacer is stopped.
     pub(crate) fn spend(&self, bytes: usize, bytes_per_second_max: f64) -> ControlFlow<()> {
         let pause = if bytes_per_second_max < RATE_MAX {
             self.charge(bytes, bytes_per_second_max.max(1.0))

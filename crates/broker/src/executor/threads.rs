@@ -1,4 +1,4 @@
-//! Threads of one kind of work: how they start, what happens if one fails, and how they end.
+//! Starts, stops and joins groups of named threads, and reports their failures.
 
 use std::fmt;
 use std::io;
@@ -15,12 +15,12 @@ use tracing::warn;
 
 use crate::error::BrokerError;
 
-/// Threads that were told to end take this long at most, unless their disk is slow.
+/// How long stopped threads take to end, unless their disk is slow.
 const END_MAX: Duration = Duration::from_secs(3);
-/// The longest pause: the clock may jump.
+/// The limit for one sleep, because the clock may jump.
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 
-/// The threads of one kind of work.
+/// A group of threads that do the same kind of work.
 #[derive(Debug)]
 pub(crate) struct Threads {
     kind: &'static str,
@@ -51,7 +51,7 @@ impl Threads {
         Ok(())
     }
 
-    /// The same for work that the broker cannot do without: an error or a panic is reported.
+    /// As [`Threads::start`], for work that the broker cannot do without: an error or a panic is reported.
     ///
     /// # Errors
     /// If the system cannot start a thread.
@@ -109,7 +109,7 @@ impl fmt::Debug for OnFailure {
     }
 }
 
-/// Tells threads to end, also while they pause.
+/// Tells threads to end, and interrupts their sleep.
 #[derive(Debug, Default)]
 pub(crate) struct StopSignal {
     is_stopped: Mutex<bool>,
@@ -122,7 +122,7 @@ impl StopSignal {
         self.changed.notify_all();
     }
 
-    /// Waits for that long, or until stopped. Returns whether to go on.
+    /// Sleeps for `pause`. Returns `Break` once the signal is set.
     pub(crate) fn wait(&self, pause: Duration) -> ControlFlow<()> {
         let mut is_stopped = self.is_stopped.lock();
         if !*is_stopped && !pause.is_zero() {
@@ -135,9 +135,8 @@ impl StopSignal {
     }
 }
 
-/// Waits until the threads have ended, which were told to. If a log directory is offline, threads that have not ended
-/// after a few seconds wait for its disk, perhaps for good. They are left behind, so that the logs on the other disks
-/// can be closed.
+/// Joins threads that were told to stop. If a log directory is offline, threads that still run after a few seconds are
+/// blocked on its disk, perhaps for ever. They are detached, so that the logs on the other disks can be closed.
 pub(crate) fn join(threads: Vec<JoinHandle<()>>, log_dirs: &LogDirs) {
     let has_failed_disk = || log_dirs.status().iter().any(|dir| dir.offline.is_some());
     if !join_unless(threads, END_MAX, has_failed_disk) {

@@ -1,4 +1,5 @@
-//! One coarse timer for all requests that wait in this broker: long polls and acknowledgements.
+//! A hashed timing wheel for the timeouts of all delayed requests: long polls and acknowledgements. In Kafka this is
+//! the timer of the purgatory (`SystemTimer`, `TimingWheel`).
 //!
 //! ```text
 //! insert(deadline) ─► slot of its tick ─► the one task sleeps until the earliest slot ─► expire()
@@ -21,12 +22,12 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-/// How coarse the timer is.
+/// The resolution of the timer.
 const TICK: Duration = Duration::from_millis(5);
-/// Ticks that have a slot of their own; later deadlines share the slots and are passed over.
+/// The slots of the wheel, one for each tick. Later deadlines wrap around, and are skipped until they are due.
 const SLOT_COUNT: usize = 1024;
 
-/// A request that waits until its deadline at most.
+/// A delayed request with a deadline. Kafka: `DelayedOperation`.
 pub(crate) trait Expire: Send + Sync {
     /// Called when the deadline has passed, perhaps just after the wait has ended. Must not block.
     fn expire(&self);
@@ -76,7 +77,7 @@ impl Timers {
         key
     }
 
-    /// Forgets the entry. Returns whether it was still waiting.
+    /// Removes the entry. Returns whether it was still waiting.
     pub(crate) fn cancel(&self, key: TimerKey) -> bool {
         self.wheel.lock().remove(key).is_some()
     }
@@ -110,7 +111,7 @@ impl Timers {
     }
 }
 
-/// A deadline that is forgotten when it is dropped.
+/// A timer entry that is cancelled when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Deadline {
     timers: Arc<Timers>,

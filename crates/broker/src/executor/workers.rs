@@ -1,4 +1,4 @@
-//! A few threads for requests that may wait for a disk, so that no connection waits for another's disk.
+//! Thread pools for work that may block on a disk, so that one slow read does not stall other connections.
 //!
 //! Threads start when there is work and none is free, up to a maximum, and stay until the broker stops. The queue is
 //! bounded; what does not fit is refused at once. Work that cannot be refused uses [`run_blocking`].
@@ -16,7 +16,7 @@ use tracing::error;
 use super::threads::Threads;
 use crate::error::BrokerError;
 
-/// Work, and where its result goes.
+/// A queued closure and the channel for its result.
 trait Job: Send {
     fn is_wanted(&self) -> bool;
     fn run(self: Box<Self>);
@@ -97,8 +97,8 @@ impl Workers {
         self.queue(|_is_wanted| job(), true)
     }
 
-    /// As [`Workers::run`], for a job that only reads: it is left out if the receiver is dropped before its turn. A
-    /// long one can ask in between whether it is still wanted.
+    /// As [`Workers::run`], for a job without side effects: it is skipped if the receiver is dropped before it starts.
+    /// A long job can poll its argument to learn whether the result is still awaited.
     ///
     /// # Errors
     /// [`Busy`] if the queue is full or stopped.
@@ -156,7 +156,7 @@ impl Queue {
     /// Returns whether another thread would help.
     fn push(&self, job: Box<dyn Job>) -> Result<bool, Busy> {
         let mut state = self.state.lock();
-        // While a disk hangs, clients give up and ask again. Their oldest jobs make room for the new ones.
+        // While a disk hangs, clients time out and retry. Their abandoned jobs make room for the new ones.
         let given_up = state.jobs.pop_front_if(|oldest| !oldest.is_wanted());
         if state.is_stopped || state.jobs.len() >= self.jobs_max {
             return Err(Busy);
@@ -193,7 +193,7 @@ impl Queue {
     }
 }
 
-/// Runs work that may wait for the disk on a thread of the runtime for such work, which has hundreds of them.
+/// Runs work that may block on tokio's blocking pool, which has hundreds of threads and never rejects a job.
 ///
 /// # Errors
 /// If the work panics, or the runtime ends.

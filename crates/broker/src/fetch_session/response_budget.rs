@@ -1,7 +1,7 @@
-//! A budget of record bytes in responses that are not yet sent.
+//! Backpressure for consumers: a budget for the record bytes in fetch responses that are not sent yet.
 //!
-//! Slow readers cannot fill the memory: what they have not taken counts, and while the budget is used up
-//! every response is small.
+//! Slow consumers cannot exhaust the memory, because every response is small while the budget is used up. The
+//! backpressure on requests is in [`net::server`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -16,7 +16,8 @@ const SMALLEST_BYTES: usize = 16 * 1024;
 /// buffer takes it whole, and a client that has not read it does not ask for more.
 const ALLOWED_BYTES_MIN: usize = 256 * 1024;
 
-/// As many threads read from one disk. With nothing in use, a quarter is still more than `fetch.max.bytes`.
+/// A response gets a quarter of the remaining budget, since four threads read from each disk. A quarter of the whole
+/// budget is still more than `fetch.max.bytes`.
 const SHARE: usize = 4;
 
 /// The budget of one broker. Shared by all connections.
@@ -74,7 +75,7 @@ impl ResponseBudget {
     }
 }
 
-/// Records with their place in the budget.
+/// Records that count towards the budget until they are dropped.
 struct Charged {
     records: Bytes,
     budget: Arc<ResponseBudget>,

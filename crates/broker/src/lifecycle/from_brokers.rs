@@ -1,4 +1,4 @@
-//! Serves what other brokers ask about transactions and schemas.
+//! Serves the requests of other brokers about transactions and schemas.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::coordinators::transaction::{add_batched, find_by_id, write_requested}
 use crate::schema_registry;
 use crate::state::BrokerState;
 
-/// The requests of brokers, which have shown this broker's token: no rule about clients applies to them.
+/// Handles requests from callers that have presented this broker's token. Client ACLs and quotas do not apply.
 #[derive(Debug)]
 pub(crate) struct FromBrokers(pub(crate) Arc<BrokerState>);
 

@@ -1,4 +1,4 @@
-//! gRPC on the listeners of clients and brokers: what `net` finds to be HTTP/2 goes to `rpc`'s server.
+//! gRPC on the Kafka listeners: connections that `net` recognizes as HTTP/2 go to the server of `rpc`.
 //!
 //! ```text
 //! net::server ── "PRI " ──► InterBroker ──► rpc::replication::listen ─┬─► Replication
@@ -17,10 +17,10 @@ use tracing::warn;
 use crate::access;
 use crate::state::BrokerState;
 
-/// Connections that wait for the server to take them up: a few per broker of the cluster.
+/// The most connections that wait for the gRPC server to accept them: a few for each broker of the cluster.
 const WAITING_MAX: usize = 256;
 
-/// Hands HTTP/2 connections over. Closes those that come while too many wait, or after the server ended.
+/// Passes HTTP/2 connections to the gRPC server. Closes them if too many wait, or if the server has ended.
 #[derive(Clone, Debug)]
 pub(crate) struct InterBroker {
     state: Arc<BrokerState>,
@@ -29,7 +29,7 @@ pub(crate) struct InterBroker {
 }
 
 impl InterBroker {
-    /// The handler for the brokers' own listener, and what it takes over, to be served by [`rpc::transport::serve`].
+    /// The handler for the inter-broker listener, and its connections, to be served by [`rpc::transport::serve`].
     pub(crate) fn pair(state: Arc<BrokerState>) -> (Self, Incoming) {
         let (connections, incoming) = Incoming::queue(WAITING_MAX);
         let own = Self {
@@ -49,8 +49,8 @@ impl InterBroker {
         }
     }
 
-    /// What the caller may ask for; `None` if it may not speak for a broker: clients may have certificates, too. Without
-    /// TLS or a login a caller cannot show who it is, and only the network keeps others out.
+    /// The services that the caller may use, or `None` if it may not act as a broker: clients may have certificates
+    /// too. Without TLS or SASL a caller has no identity, and only the network keeps others out.
     pub(crate) fn rights(
         &self,
         connection: &ConnectionContext,
@@ -63,7 +63,7 @@ impl InterBroker {
         let has_authorizer = self.state.config.access.is_some();
         match self.is_own_listener {
             _ if may_be_known && !is_member => None,
-            // Rules say the same of all listeners.
+            // ACLs apply to all listeners alike.
             _ if has_authorizer && is_member => Some(Rights::All),
             true if has_authorizer => Some(Rights::AllButAudits),
             true => Some(Rights::All),
@@ -72,13 +72,13 @@ impl InterBroker {
     }
 }
 
-/// What a caller may ask for.
+/// The inter-broker services that a caller may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rights {
     All,
-    /// An audit shows what is in all topics.
+    /// Audits are excluded, because they reveal the contents of all topics.
     AllButAudits,
-    /// And only with a token.
+    /// Only replication, which also requires a token.
     Replication,
 }
 

@@ -1,4 +1,4 @@
-//! How a broker presents itself: registration, heartbeats, listeners.
+//! The broker's membership in the cluster and its endpoints: registration, heartbeats, listeners and probes.
 
 pub(crate) mod connections;
 pub(crate) mod from_brokers;

@@ -1,11 +1,11 @@
-//! Configurations over all their layers: what is set at run time goes before the broker's file.
+//! Effective configurations. Dynamic configs take precedence over the broker's file.
 
 use config::server::ServerConfig;
 use config::topic::TopicConfig;
 use config::{Layers, topic};
 use metadata::{MetadataImage, ResourceKind};
 
-/// The configuration that holds for a topic on this broker.
+/// The effective configuration of a topic on this broker.
 pub(crate) fn of_topic(config: &ServerConfig, image: &MetadataImage, name: &str) -> TopicConfig {
     let own = image.configs_of(ResourceKind::Topic, name);
     let id = config.node_id.to_string();

@@ -1,4 +1,4 @@
-//! The broker's [`replication::Lease`], which every thread may ask.
+//! The broker's [`replication::Lease`], shared by all threads.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use types::{Clock, Offset};
 
 use crate::metadata_cache::MetadataCache;
 
-/// Whether this broker may still tell what it knows. Shared; as long as it may, that costs one atomic read.
+/// Bounds how long this broker trusts its metadata without a heartbeat. Checking a valid lease costs one atomic load.
 #[derive(Debug)]
 pub(crate) struct Lease {
     /// Until when `lease` holds, in nanoseconds of [`Clock::uptime`]. Written under its lock only.
@@ -27,17 +27,17 @@ impl Default for Lease {
 }
 
 impl Lease {
-    /// A heartbeat was answered. `image_offset`: how far this broker knows the metadata.
+    /// Called with each heartbeat response. `image_offset` is the offset of this broker's metadata image.
     pub(crate) fn on_answer(&self, heard: Heard, image_offset: Offset) {
         self.change(|lease| lease.on_answer(heard, image_offset));
     }
 
-    /// Others may lead in this broker's place from now on.
+    /// Ends the lease, because other brokers may have taken over its leaderships.
     pub(crate) fn end(&self) {
         self.change(replication::Lease::end);
     }
 
-    /// Whether what this broker knows is surely not out of date.
+    /// Whether no other broker can have replaced this one as a leader without its knowledge.
     pub(crate) fn is_valid(&self, clock: &dyn Clock, metadata_cache: &MetadataCache) -> bool {
         let now = clock.uptime();
         nanos(now) < self.until.load(Ordering::Relaxed)

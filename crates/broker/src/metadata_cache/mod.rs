@@ -1,4 +1,4 @@
-//! What the cluster has decided, as far as this broker knows, and waiting for more.
+//! The broker's view of the cluster metadata, and what is derived from it. Kafka: `MetadataCache`.
 
 pub(crate) mod configs;
 pub(crate) mod lease;
@@ -17,9 +17,9 @@ use tokio::time::timeout;
 #[derive(Debug)]
 pub(crate) struct MetadataCache {
     image: ArcSwap<MetadataImage>,
-    /// The next one, while partitions take it up.
+    /// The next image, while it is being applied to the partitions.
     coming: ArcSwapOption<MetadataImage>,
-    /// Follows `image`.
+    /// The offset of `image`.
     offset: watch::Sender<MetadataOffset>,
 }
 
@@ -40,20 +40,20 @@ impl MetadataCache {
         self.image.load()
     }
 
-    /// At least as new as what any partition has taken up: for an answer that sends a client elsewhere, since the
-    /// partition hears of another leader before the newest image is shown.
+    /// An image at least as new as any that a partition has applied. Responses that redirect a client need it, because a
+    /// partition learns of a new leader before the image is published.
     pub(crate) fn coming(&self) -> Arc<MetadataImage> {
         self.coming
             .load_full()
             .unwrap_or_else(|| self.image.load_full())
     }
 
-    /// Partitions begin to take up an image that is shown later.
+    /// Called before an image is applied to the partitions.
     pub(crate) fn announce(&self, image: Arc<MetadataImage>) {
         self.coming.store(Some(image));
     }
 
-    /// Shows another image.
+    /// Makes an image visible to requests.
     pub(crate) fn publish(&self, image: Arc<MetadataImage>) {
         let offset = image.offset();
         self.image.store(image);

@@ -1,14 +1,13 @@
-//! Brokers that have just gone, for clients that ask in that very moment.
+//! Brokers that have just failed. Tracking them shortens a failover for clients that request metadata at that moment.
 //!
 //! ```text
-//!  its stream breaks ─► suspected: questions who leads wait for the controller's word, briefly
-//!  it is fenced      ─► lingers:   still listed with its address, briefly
+//!  its stream breaks ─► suspected: requests for its partitions' leaders wait briefly for the controller's decision
+//!  it is fenced      ─► lingering: it stays in the list of brokers for a short time
 //! ```
 //!
-//! A client whose connection breaks asks at once who leads now, and often before the controller has
-//! decided; told the old leader, it asks again a second later (librdkafka). And a broker that leaves the
-//! list in the same answer that names the new leader makes librdkafka drop what it had queued for that
-//! broker, to find its way a second later. Both waits cost nothing and keep a failover short.
+//! A client whose connection breaks requests metadata at once, often before the controller has elected a new leader. If
+//! it gets the old leader, librdkafka retries only a second later. It loses the same second if the old leader leaves the
+//! list of brokers in the response that names the new one, because it then drops the requests queued for that broker.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -22,27 +21,27 @@ use types::{Clock, NodeId};
 
 use crate::metadata_cache::MetadataCache;
 
-/// How long a question may wait for the controller's word.
+/// How long a request may wait for the controller's decision.
 const SUSPECTED_FOR: Duration = Duration::from_millis(300);
-/// How long an answer that names other brokers as leaders is held back. A client often asks because it
-/// has just lost one of them, and its question is faster than the news of that.
+/// The delay of a response that names other brokers as leaders. The client may have just lost one of them, and its
+/// request can arrive before this broker notices the failure.
 const NEWS_DELAY: Duration = Duration::from_millis(10);
 /// How long a fenced broker is still listed.
 const LINGERS_FOR: Duration = Duration::from_secs(3);
 
-/// Who has just gone. Shared by all connections; innermost lock. Times are the clock's monotonic ones.
+/// The suspected and the lingering brokers. Its lock is the innermost one. Times are on the monotonic clock.
 #[derive(Debug, Default)]
 pub(crate) struct RecentlyLost {
     inner: Mutex<Inner>,
-    /// Follows the number of suspects, for those who only ask whether there is one.
+    /// The length of `suspects`, readable without the lock.
     suspect_count: AtomicUsize,
 }
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Until when.
+    /// When the suspicion of each broker ends.
     suspects: BTreeMap<NodeId, Duration>,
-    /// Until when.
+    /// When each fenced broker leaves the list.
     lingering: BTreeMap<NodeId, Duration>,
     in_service: Vec<NodeId>,
 }
@@ -57,7 +56,7 @@ impl RecentlyLost {
         self.count(&inner);
     }
 
-    /// The controller has decided something about brokers.
+    /// Notes the brokers that a new image has fenced.
     pub(crate) fn on_image(&self, image: &MetadataImage, now: Duration) {
         let brokers = image.brokers().filter(|broker| !broker.fenced);
         let in_service: Vec<NodeId> = brokers.map(|broker| broker.id).collect();
@@ -76,7 +75,7 @@ impl RecentlyLost {
         self.count(&inner);
     }
 
-    /// Until when the broker's fate is worth waiting for; `None` if nothing is wrong with it.
+    /// When the suspicion of the broker ends, or `None` if it is not suspected.
     pub(crate) fn suspected_until(&self, broker: NodeId, now: Duration) -> Option<Duration> {
         if self.suspect_count.load(Ordering::Relaxed) == 0 {
             return None;
@@ -127,7 +126,7 @@ impl RecentlyLost {
         leaders: impl Fn(&MetadataImage) -> Vec<NodeId>,
     ) {
         let mut offsets = metadata_cache.offsets();
-        // Whatever comes of it, the loop looks anew.
+        // The loop checks again, whether or not a new image has arrived.
         let _news = timeout_at(asked_at + NEWS_DELAY, offsets.changed()).await;
         while self.has_suspects() {
             let now = clock.monotonic();

@@ -1,4 +1,4 @@
-//! The entries of topics in `Metadata` responses, kept as they are encoded.
+//! A cache of the encoded topic entries of `Metadata` responses.
 //!
 //! After a failover every client of a topic asks for it, and listing 10,000 partitions takes 10 ms. So an entry is made
 //! once for each version and listener, and responses share its bytes until the topic or a broker changes.
@@ -21,7 +21,7 @@ const ENTRY_BYTES: usize = 300;
 pub(crate) struct Form {
     pub(crate) listener: Arc<str>,
     pub(crate) version: i16,
-    /// What the client may do with the topic.
+    /// The client's authorized operations on the topic.
     pub(crate) operations: i32,
 }
 
@@ -44,7 +44,7 @@ struct Listed {
     entries: Vec<(Form, Bytes)>,
 }
 
-/// The entries as far as they hold for the brokers of one image.
+/// The cache as seen from one image. It is bypassed once the brokers have changed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OfImage<'a> {
     listings: &'a TopicListings,
@@ -75,7 +75,7 @@ impl TopicListings {
 }
 
 impl OfImage<'_> {
-    /// The entry of a topic of the image. `make` is called unless it is kept.
+    /// The entry of a topic of the image. `make` is called on a cache miss.
     pub(crate) fn get<E>(
         self,
         topic: &TopicImage,

@@ -248,9 +248,10 @@ impl BrokerState {
         Some(partition)
     }
 
-    /// The directory for a replica that the metadata have in `directory`; `None` for any. A replica of a
-    /// directory that is not there any more begins anew, but not while it may be the one that failed:
-    /// named then is the path. One whose directory was never told may be anywhere, if it is not new.
+    /// The directory for a replica that the metadata assign to `directory`, or `None` for any directory.
+    ///
+    /// If the assigned directory is unknown, the replica is created in any directory. While one is offline, its path is
+    /// returned as the error, because the replica may be there. That does not apply to a new replica.
     fn place_for(&self, directory: DirectoryId) -> Result<Option<DirectoryId>, String> {
         let dirs = self.log_dirs.status();
         if directory != DirectoryId::ZERO && dirs.iter().any(|dir| dir.directory_id == directory) {

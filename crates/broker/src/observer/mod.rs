@@ -13,7 +13,6 @@ mod guard;
 pub(crate) mod load;
 mod missing;
 mod retry_failed;
-mod unclaimed;
 
 use std::sync::Arc;
 

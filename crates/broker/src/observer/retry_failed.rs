@@ -1,4 +1,4 @@
-//! Looking after replicas in trouble: see [`crate::partition::failed_partitions`].
+//! Retries failed partitions: see [`crate::partition::failed_partitions`].
 
 use std::time::Duration;
 
@@ -12,18 +12,18 @@ use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
 
 impl BrokerState {
-    /// Tries again to open and lead the partitions in trouble. Where that fails for five seconds, the controller is asked
+    /// Tries again to open and lead the failed partitions. Where that fails for five seconds, the controller is asked
     /// for another leader. To be called about once a second; may wait for the disk.
     pub(crate) fn retry_failed_partitions(&self) {
         if self.failed_partitions.is_empty() {
             return;
         }
         let _applying = self.applying.lock();
-        // Not the one before that lock: its decisions may be outdated by now.
+        // An image taken before that lock could be outdated by now.
         let image = self.image();
         let now = self.clock.monotonic();
         let mut touched = ChangedPartitions::default();
-        for (partition, mut trouble) in self.failed_partitions.take() {
+        for (partition, mut retry) in self.failed_partitions.take() {
             let (topic_id, index) = partition;
             let Some(topic) = image.topic_by_id(topic_id) else {
                 continue;
@@ -33,27 +33,27 @@ impl BrokerState {
             else {
                 continue;
             };
-            if self.is_well(&image, topic, index, &mut trouble, now, &mut touched) {
+            if self.retry_partition(&image, topic, index, &mut retry, now, &mut touched) {
                 continue;
             }
             if known.leader == Some(self.node_id()) {
                 let leader = self.partitions.get(topic_id, index);
                 let is_due = match leader.is_some_and(|it| it.leads_with_missing()) {
-                    true => self.is_dispensable(&image, topic, known) && trouble.may_hand_over(now),
-                    false => trouble.is_overdue(now),
+                    true => self.is_dispensable(&image, topic, known) && retry.may_hand_over(now),
+                    false => retry.is_overdue(now),
                 };
                 if is_due {
                     self.replication.isr.give_up(partition);
                 }
             } else {
-                trouble.on_other_leader();
+                retry.on_other_leader();
             }
-            self.failed_partitions.put_back(partition, trouble);
+            self.failed_partitions.put_back(partition, retry);
         }
         touched.tell(&self.replication.peers);
     }
 
-    /// Whether writes with `acks=all` go on while this broker's replica is copied anew.
+    /// Whether writes with `acks=all` continue while this broker replicates the partition again.
     fn is_dispensable(
         &self,
         image: &MetadataImage,
@@ -66,19 +66,19 @@ impl BrokerState {
         others.count() >= min_isr.max(1)
     }
 
-    /// Tries again. Returns whether there is nothing more to be done.
-    fn is_well(
+    /// Returns whether the partition needs no further retry.
+    fn retry_partition(
         &self,
         image: &MetadataImage,
         topic: &TopicImage,
         index: PartitionIndex,
-        trouble: &mut RetryState,
+        retry: &mut RetryState,
         now: Duration,
         touched: &mut ChangedPartitions,
     ) -> bool {
         let partition = || self.partitions.get(topic.id(), index);
         let tries = match partition() {
-            None => trouble.may_open(now),
+            None => retry.may_open(now),
             Some(it) if self.is_on_failed_disk(&it) => return true,
             // While another leader may be there already, this one must not begin.
             Some(it) => it.is_waiting_to_lead() && !it.stands_aside(),
@@ -92,7 +92,7 @@ impl BrokerState {
         }
         match partition() {
             Some(it) => it.check_health(),
-            // Of one whose disk has failed the controller knows.
+            // If its disk has failed, the controller knows that already.
             None => tries && !self.failed_partitions.has((topic.id(), index)),
         }
     }

@@ -1,11 +1,11 @@
-//! Whether there is room on the disks.
+//! Tracks whether the broker's disks are full.
 //!
 //! ```text
 //!  a write fails for want of space ─► full: asks to be fenced, so that others lead; refuses to follow
 //!  space is there again            ─► not full: comes back, and catches up
 //! ```
 //!
-//! For records a disk is full while a hundredth of it is free: `storage` keeps that for what makes room.
+//! A disk rejects records when less than 1 % of it is free. `storage` reserves the rest for the work that frees space.
 //!
 //! Nothing is lost by a full disk, and nothing has to be repaired afterwards. The last replica of a
 //! partition goes on serving what it has, and comes back for it if it had left that to others.
@@ -23,7 +23,7 @@ use types::NodeId;
 
 use crate::local_events;
 
-/// Room for a few segments' indexes and a good many batches, on disks of any size: more than is kept from records.
+/// The bounds of the free space at which a full disk is usable again. It is more than the reserve on any disk.
 const ROOM_BYTES_MIN: u64 = 4 << 20;
 const ROOM_BYTES_MAX: u64 = 1 << 30;
 /// Share of a disk that has to be free before it counts as usable again.
@@ -35,7 +35,7 @@ pub(crate) struct DiskSpace {
     /// Stored and loaded alone: it orders nothing else.
     is_full: AtomicBool,
     news: Notify,
-    /// The broker, and where it tells its events.
+    /// This broker's id, and the recorder for its events.
     told: Option<(NodeId, Arc<Recorder>)>,
 }
 
@@ -64,7 +64,7 @@ impl DiskSpace {
         self.is_full.load(Ordering::Relaxed)
     }
 
-    /// Looks whether there is room again. To be asked while the disk is full.
+    /// Checks whether there is enough free space again. Call it while the disk is full.
     pub(crate) fn look(&self, spaces: &[(DirStatus, Option<Space>)]) {
         // Where it is not known, the next write will tell.
         if spaces.iter().filter_map(|(_, space)| *space).all(has_room) {

@@ -16,9 +16,9 @@ pub(crate) enum Denied {
     NotLeader,
     /// The replica's log directory has failed.
     Stopped,
-    /// The asker knows an older epoch than ours: it must refresh its metadata.
+    /// The caller knows an older epoch than ours: it must refresh its metadata.
     OlderEpoch,
-    /// The asker knows a newer epoch than ours: we have not heard of it yet.
+    /// The caller knows a newer epoch than ours: we have not heard of it yet.
     NewerEpoch,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct EpochEnd {
 }
 
 impl Partition {
-    /// The partition's offsets, if this broker leads it. `current` is the epoch that the asker believes
+    /// The partition's offsets, if this broker leads it. `current` is the epoch that the client believes
     /// in, `NONE` if it does not care.
     ///
     /// # Errors

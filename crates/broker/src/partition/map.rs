@@ -1,4 +1,4 @@
-//! The partitions of which this broker holds a replica.
+//! The map of this broker's replicas. Kafka: `ReplicaManager.allPartitions`.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -8,8 +8,8 @@ use parking_lot::RwLock;
 use replication::PartitionKey;
 use types::{PartitionIndex, TopicId};
 
-use crate::partition::Partition;
-use crate::partition::traffic::{BrokerTraffic, Traffic};
+use super::Partition;
+use super::traffic::{BrokerTraffic, Traffic};
 
 /// All replicas of this broker, by topic id and by name. Shared; read-locked for one lookup, written by
 /// the metadata observer alone.
@@ -30,7 +30,7 @@ struct Tables {
 struct Topic {
     id: TopicId,
     replica_count: usize,
-    /// Above the index of every replica.
+    /// Greater than the partition index of every replica.
     index_end: PartitionIndex,
     traffic: Arc<Traffic>,
 }
@@ -66,12 +66,12 @@ impl Partitions {
         0..topic.map_or(0, |topic| topic.index_end)
     }
 
-    /// What all partitions have counted.
+    /// The traffic counters of the whole broker.
     pub(crate) fn traffic(&self) -> &BrokerTraffic {
         &self.traffic
     }
 
-    /// Where a new replica of the topic counts: with the others, if there are any.
+    /// The traffic counters for a new replica: those of the topic's other replicas, if there are any.
     pub(crate) fn traffic_of(&self, name: &str, id: TopicId) -> Arc<Traffic> {
         match self.tables.read().topics.get(name) {
             Some(topic) if topic.id == id => Arc::clone(&topic.traffic),

@@ -1,4 +1,7 @@
-//! One partition on this broker: its log, its place in replication, and who waits for it.
+//! The partitions on this broker: each one's log, its replication state, and the requests that wait for it.
+//!
+//! The work of Kafka's `ReplicaManager` is divided: [`map`] finds a partition, [`Partition`] appends and reads,
+//! [`crate::observer`] makes it leader or follower, and [`crate::replica`] replicates it.
 //!
 //! A plain synchronous struct behind one short lock. The task of a connection calls it directly; there
 //! is no task, channel or timer per partition.
@@ -11,7 +14,7 @@
 //!  durable topic     ─► … append ─► queued for a sync ─► (thread) fdatasync ─► lock: HW ─► pop waiters
 //! ```
 //!
-//! What holds is decided by the crate `replication`, whose [`Replica`] stands behind that lock.
+//! The crate `replication` makes the decisions. Its [`Replica`] is behind that lock.
 //!
 //! # Locks
 //!
@@ -51,10 +54,14 @@ use replication::{IsrWatch, Moved, PartitionKey, Position, Replica};
 use storage::{Log, SharedLog};
 use types::{LeaderEpoch, Offset, TopicId, TopicPartition};
 
+use disk_space::DiskSpace;
 use disk_work::{KeptStart, Syncs};
+use failed_partitions::FailedPartitions;
 use stable::StableWatchers;
 use streams::Wakes;
+use sync_queue::SyncQueue;
 use tail::Tail;
+use traffic::Traffic;
 use waits::{AckQueue, AckWait, Deletions, Watchers};
 
 pub(crate) use assign::{Assignment, EpochWrite, Nodes};
@@ -70,11 +77,6 @@ pub(crate) use streams::{AckRoute, Connection, LateAcks, Wakeup};
 pub(crate) use tail::TailBudget;
 pub(crate) use transaction::{UnverifiedPartition, VerificationGuard};
 pub(crate) use waits::{AckOutcome, DeletionWait, FetchWait, HighWatermarkListener, PendingAcks};
-
-use crate::partition::disk_space::DiskSpace;
-use crate::partition::failed_partitions::FailedPartitions;
-use crate::partition::traffic::Traffic;
-use sync_queue::SyncQueue;
 
 /// A partition of which this broker holds a replica. Shared by all connections.
 pub(crate) struct Partition {
@@ -93,11 +95,11 @@ pub(crate) struct Shared {
     pub(crate) disk_space: Arc<DiskSpace>,
     /// Where partitions of the same log directory wait to be synced.
     pub(crate) sync_queue: Arc<SyncQueue>,
-    /// Where leaders are noted that do not rest.
+    /// The partitions whose ISR may change by time alone. The periodic ISR check covers these.
     pub(crate) isr_watch: Arc<IsrWatch>,
-    /// Where a partition is noted that cannot begin to lead: see [`Partition::is_waiting_to_lead`].
+    /// The partitions to be retried, such as those that cannot begin to lead: see [`Partition::is_waiting_to_lead`].
     pub(crate) failed_partitions: Arc<FailedPartitions>,
-    /// Where the partitions of the same topic count their records.
+    /// The counters that the partitions of the topic share.
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) events: Arc<events::Recorder>,
 }
@@ -107,7 +109,7 @@ struct State {
     replica: Replica<Connection>,
     /// The last batches for the followers, while this broker leads.
     tail: Tail,
-    /// Looks on while this broker leads. Nearly always none.
+    /// Notified when the high watermark moves. Set only for the partitions of coordinators.
     listener: Option<Arc<dyn HighWatermarkListener>>,
     acks: AckQueue,
     syncs: Syncs,
@@ -115,7 +117,7 @@ struct State {
     stable_watchers: StableWatchers,
     deletions: Deletions,
     kept_start: KeptStart,
-    /// It is among those whose ISR is to be looked at.
+    /// Whether the partition is queued for an ISR check.
     is_isr_queued: bool,
     /// The log is being cut, which waits for the disk: no thread may wait for it with this lock held.
     is_cutting: bool,
@@ -191,7 +193,7 @@ impl Partition {
         self.topic_id
     }
 
-    /// By which tables name it.
+    /// The partition's key in maps.
     pub(crate) fn key(&self) -> PartitionKey {
         (self.topic_id, self.topic_partition.partition)
     }

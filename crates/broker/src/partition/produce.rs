@@ -69,8 +69,8 @@ pub(crate) enum Commit {
 }
 
 impl Partition {
-    /// Appends a producer's record set. `needs_all` refuses while too few replicas are in sync. Only with a ticket may
-    /// the records be part of a transaction.
+    /// Appends a producer's record set. `needs_all` refuses while too few replicas are in sync. Transactional records
+    /// need a `guard`.
     ///
     /// The bytes are in the page cache on return; whether they are on the in-sync replicas says
     /// [`Appended::is_committed`], else [`Partition::wait_for_commit`]. What a durable topic makes of
@@ -272,7 +272,7 @@ impl State {
     }
 }
 
-/// Where the log stood when a listener began to look on.
+/// The log's offsets when a listener was registered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Listening {
     pub(crate) log_end_offset: Offset,
@@ -291,8 +291,7 @@ pub(crate) enum MayNot {
 }
 
 impl Partition {
-    /// The listener looks on until this broker, which has led since that epoch, does not lead any more. The last one
-    /// counts.
+    /// Registers the listener until the leadership that began at `led_since` ends. It replaces any earlier listener.
     ///
     /// # Errors
     /// [`Denied`]: it does not lead, or began later.

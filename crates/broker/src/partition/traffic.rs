@@ -1,11 +1,11 @@
-//! Records and bytes, by topic and for the whole broker.
+//! Counters of records and bytes, per topic and for the whole broker. Kafka: `BrokerTopicMetrics`.
 
 use std::sync::Arc;
 
 use metrics::names::traffic as names;
 use metrics::{Counter, Family, Labels, Page};
 
-/// Where the partitions of one topic count on this broker. Shared; counters, no lock.
+/// The counters that the partitions of one topic share on this broker. They take no lock.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
     topic: Counts,
@@ -56,20 +56,20 @@ impl Traffic {
         self.add(|it| &it.produces, 1);
     }
 
-    /// They were refused; `too_large_bytes` of them for their size.
+    /// Counts a rejected batch. `too_large_bytes` is its size if it was rejected as too large, and otherwise 0.
     pub(crate) fn on_failed_produce(&self, too_large_bytes: usize) {
         self.add(|it| &it.failed_produces, 1);
         self.add(|it| &it.bytes_rejected, too_large_bytes);
     }
 
-    /// The leader has appended a batch that it did not have.
+    /// Counts a batch that the leader has appended and that was no duplicate.
     pub(crate) fn on_appended(&self, record_count: i32, bytes: usize) {
         let record_count = usize::try_from(record_count).unwrap_or(0);
         self.add(|it| &it.records_in, record_count);
         self.add(|it| &it.bytes_in, bytes);
     }
 
-    /// A consumer is answered for a partition.
+    /// Counts one partition of a response to a consumer.
     pub(crate) fn on_fetched(&self, bytes: usize) {
         self.add(|it| &it.fetches, 1);
         self.add(|it| &it.bytes_out, bytes);

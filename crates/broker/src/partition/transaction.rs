@@ -1,11 +1,11 @@
-//! Transactions at the leader: who has to be admitted by the coordinator first, and markers.
+//! Transactions at the leader: verification guards and markers.
 //!
 //! ```text
-//!  first records ─► UnverifiedPartition: where the log ends now ─► coordinator says yes ─► VerificationGuard ─► append
+//!  first records ─► UnverifiedPartition (log end offset) ─► coordinator confirms ─► VerificationGuard ─► append
 //! ```
 //!
-//! The log refuses the ticket if a marker has ended the transaction meanwhile: records behind it would begin one that no
-//! coordinator knows of, and hold the last stable offset back for ever (KIP-890).
+//! The log rejects the guard if a marker has ended the transaction meanwhile. Records behind that marker would begin a
+//! hanging transaction, which no coordinator knows and which holds back the last stable offset for ever (KIP-890).
 
 use protocol::records::{Batch, Marker};
 use storage::{Admission, AppendError, Origin, Standing};
@@ -14,17 +14,17 @@ use types::{ErrorCode, LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
 use super::Partition;
 use super::produce::{AppendFailure, Appended};
 
-/// The partition as it was before the coordinator was asked about it.
+/// The state of a partition when its verification began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct UnverifiedPartition {
     led_since: LeaderEpoch,
     log_end_offset: Offset,
-    /// Of the producer's last marker here. An older coordinator may think that this transaction is still open.
+    /// The epoch in the producer's last marker here. An older coordinator may think that this transaction is still open.
     pub(crate) coordinator_epoch: LeaderEpoch,
 }
 
 impl UnverifiedPartition {
-    /// The coordinator has said that the partition is in the producer's transaction.
+    /// The guard, once the coordinator has confirmed that the partition is in the producer's transaction.
     pub(crate) const fn confirmed(self, bumps_epoch: bool) -> VerificationGuard {
         let asked_at = self.log_end_offset;
         VerificationGuard {
@@ -37,22 +37,22 @@ impl UnverifiedPartition {
     }
 }
 
-/// Why a batch may begin a transaction in a partition.
+/// Permits a transactional batch to be appended to a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct VerificationGuard {
     pub(super) admission: Admission,
-    /// It holds only while this broker has led since then. `NONE`: whenever.
+    /// The guard is valid only if this broker has led without a break since this epoch. `NONE` sets no condition.
     pub(super) led_since: LeaderEpoch,
 }
 
 impl VerificationGuard {
-    /// Good for a transaction that is open in the partition already.
+    /// Valid only for a transaction that is already open in the partition.
     pub(crate) const UNASKED: Self = Self {
         admission: Admission::Unasked,
         led_since: LeaderEpoch::NONE,
     };
-    /// This broker did not lead the partition when it looked. If it does by now, the producer is still told to try again:
-    /// the log would refuse its batch for good.
+    /// This broker did not lead the partition when verification began. If it does by now, the producer still gets a
+    /// retriable error, because the log would reject the unverified batch with a fatal one.
     pub(crate) const NOT_LED: Self = Self {
         admission: Admission::Unasked,
         led_since: LeaderEpoch(i32::MAX),
@@ -65,12 +65,12 @@ impl VerificationGuard {
 }
 
 impl Partition {
-    /// What to ask the producer's coordinator before its batch is appended.
+    /// Notes the state that the coordinator's confirmation will apply to.
     ///
     /// # Errors
-    /// The ticket, if the append can decide alone: the transaction is open here, the producer is fenced, or this broker
+    /// The guard, if no verification is needed: the transaction is open here, the producer is fenced, or this broker
     /// does not lead.
-    pub(crate) fn question(
+    pub(crate) fn start_verification(
         &self,
         producer: ProducerIdAndEpoch,
     ) -> Result<UnverifiedPartition, VerificationGuard> {

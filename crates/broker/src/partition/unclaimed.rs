@@ -1,18 +1,22 @@
-//! Logs of partitions that the metadata give to other brokers, while no replica is known to have all records: this one
-//! may be the one that has. They are open, and serve nothing.
+//! Logs of partitions that the metadata assign to other brokers, while no replica is known to have all records. The local
+//! log may be the complete one, so it stays open for log recovery, but serves nothing.
 //!
 //! ```text
-//! start ─▶ no replica is complete ─▶ told to the controller ─▶ it gives the partition to this broker: served
-//!                                                           └▶ another one leads: set aside
+//! start ─▶ no replica is complete ─▶ reported to the controller ─▶ assigned to this broker: served
+//!                                                               └▶ another broker leads: set aside
 //! ```
 
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use replication::PartitionKey;
+use tracing::{error, warn};
 use types::{TopicId, TopicPartition};
 
-/// Such logs. Nearly always none. Its lock is a leaf.
+use crate::local_events;
+use crate::state::BrokerState;
+
+/// The unclaimed logs, nearly always none. No other lock is taken while this one is held.
 #[derive(Debug, Default)]
 pub(crate) struct Unclaimed(Mutex<BTreeMap<PartitionKey, TopicPartition>>);
 
@@ -26,15 +30,42 @@ impl Unclaimed {
         self.0.lock().contains_key(&partition)
     }
 
-    /// The partition is this broker's now, or is decided without it.
+    /// Removes a partition that was assigned to this broker, or recovered without it.
     pub(crate) fn take(&self, partition: PartitionKey) -> Option<TopicPartition> {
         self.0.lock().remove(&partition)
     }
 
-    /// Those of a topic that is gone.
-    pub(crate) fn take_topic(&self, topic_id: TopicId) -> Vec<TopicPartition> {
+    /// Removes the partitions of a deleted topic.
+    fn take_topic(&self, topic_id: TopicId) -> Vec<TopicPartition> {
         let mut all = self.0.lock();
         let taken = all.extract_if(.., |(id, _), _| *id == topic_id);
         taken.map(|(_, name)| name).collect()
+    }
+}
+
+impl BrokerState {
+    /// Sets the local log aside, because another broker leads the partition.
+    pub(crate) fn set_aside_unclaimed(&self, partition: PartitionKey) {
+        let Some(name) = self.unclaimed.take(partition) else {
+            return;
+        };
+        match self.log_dirs.set_aside_stray(&name) {
+            Ok(offsets) => {
+                warn!(partition = %name, ?offsets, "no partition of this broker; set aside");
+                if let Some(event) = local_events::set_aside(self.node_id(), &name, &offsets) {
+                    self.events.tell(event);
+                }
+            }
+            Err(error) => error!(partition = %name, %error, "cannot set the log aside"),
+        }
+    }
+
+    /// Deletes the unclaimed logs of a deleted topic.
+    pub(crate) fn delete_unclaimed(&self, topic_id: TopicId) {
+        for name in self.unclaimed.take_topic(topic_id) {
+            if let Err(error) = self.log_dirs.delete_log(&name) {
+                warn!(partition = %name, %error, "cannot delete the log");
+            }
+        }
     }
 }

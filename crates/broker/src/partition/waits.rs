@@ -1,5 +1,6 @@
-//! Who waits at a partition: producers for the in-sync replicas (`acks=all`), fetches for more bytes (`fetch.min.bytes`,
-//! `fetch.max.wait.ms`), requests for deletions elsewhere, and the groups that look on.
+//! The requests that wait at a partition, which Kafka keeps in its purgatory: [`PendingAcks`] for the in-sync replicas
+//! (`DelayedProduce`), [`FetchWait`] for more bytes (`DelayedFetch`), and [`DeletionWait`] for the followers' log start
+//! offsets (`DelayedDeleteRecords`). Their timeouts are in [`crate::executor::timers`].
 //!
 //! ```text
 //!  request ── PendingAcks ◄── Wait(up to 120) ── partition A: 100 … 120 … 130   front first,
@@ -334,7 +335,7 @@ impl Deletions {
     }
 }
 
-/// Looks on while this broker leads a partition, in however many epochs in a row.
+/// Is notified while this broker leads a partition, across consecutive leader epochs.
 pub(crate) trait HighWatermarkListener: fmt::Debug + Send + Sync {
     /// The high watermark has moved. Called without the partition's lock, by the thread that moved it: an older
     /// value may come after a newer one. Must not wait.

@@ -1,14 +1,19 @@
-//! Tells the controller in which log directories this broker keeps its replicas, where the metadata say
-//! something else: it has to know what is gone when a disk fails.
+//! Reports the log directory of each replica to the controller where the metadata differ, so that the controller knows
+//! which replicas are lost when a disk fails. Kafka: `AssignmentsManager`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use replication::PartitionKey;
 use rpc::assign_directories::ASSIGNMENTS_MAX;
 use rpc::{DirectoryAssignment, Error};
+use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
+use types::{DirectoryId, PartitionIndex, TopicId};
 
 use crate::error::BrokerError;
 use crate::state::BrokerState;
@@ -64,5 +69,34 @@ async fn assign(state: &BrokerState, assignments: &[DirectoryAssignment]) {
                 sleep(RETRY_PAUSE).await;
             }
         }
+    }
+}
+
+/// The assignments that the controller does not know yet. Bounded by the number of replicas.
+#[derive(Debug, Default)]
+pub(crate) struct DirectoryQueue {
+    directories: Mutex<BTreeMap<PartitionKey, DirectoryId>>,
+    news: Notify,
+}
+
+impl DirectoryQueue {
+    /// The replica lives in that directory, and the metadata do not say so.
+    pub(crate) fn add(&self, topic_id: TopicId, index: PartitionIndex, directory: DirectoryId) {
+        let mut directories = self.directories.lock();
+        directories.insert((topic_id, index), directory);
+        drop(directories);
+        self.news.notify_one();
+    }
+
+    fn take(&self) -> Vec<DirectoryAssignment> {
+        let directories = std::mem::take(&mut *self.directories.lock());
+        let assignments = directories.into_iter();
+        assignments
+            .map(|((topic_id, index), directory)| DirectoryAssignment {
+                topic_id,
+                index,
+                directory,
+            })
+            .collect()
     }
 }

@@ -1,16 +1,19 @@
-//! One task asks the controller for all changes of ISRs: joins as soon as a follower has caught up,
-//! leaves at a look every now and then. Where no follower can leave or join until something happens, no task
-//! looks ([`IsrWatch`](replication::IsrWatch)): a broker that is idle has nothing to do, however many partitions it leads.
+//! One task sends all ISR changes to the controller. Kafka: `AlterPartitionManager`.
+//!
+//! An ISR expands as soon as a follower has caught up, and shrinks at a periodic check. That check covers only the
+//! partitions in [`IsrWatch`], so an idle broker has nothing to do, however many partitions it leads.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use metadata::PartitionRegistration;
-use replication::{Answer, Limits, PartitionKey, Proposal};
+use parking_lot::Mutex;
+use replication::{Answer, IsrWatch, Limits, PartitionKey, Proposal};
 use rpc::Error;
 use rpc::alter_partitions::{IsrMember, PartitionAnswer, PartitionUpdate, UPDATES_MAX};
+use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -18,10 +21,11 @@ use types::{BrokerEpoch, ErrorCode, NodeId, PartitionEpoch};
 
 use crate::error::BrokerError;
 use crate::partition::Partition;
+use crate::partition::map::Partitions;
 use crate::replica::giving_up::give_up;
 use crate::state::BrokerState;
 
-/// Between two looks at who is behind, in the partitions that do not rest.
+/// The interval between two checks for lagging followers.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// A follower that no stream reaches for longer leaves the ISR, if the controller did not fence it
 /// before.
@@ -318,6 +322,87 @@ fn list(nodes: &[NodeId]) -> String {
     nodes.join(",")
 }
 
+/// Every tenth check also covers a twelfth of the partitions that are not watched, and so all of them within a minute.
+/// This finds a partition that should be watched and is not.
+const RESTING_TURNS: usize = 10;
+const RESTING_PARTS: usize = 12;
+
+/// The partitions whose ISR should be checked now. Each is queued at most once.
+#[derive(Debug, Default)]
+pub(crate) struct IsrQueue {
+    /// The partitions that every periodic check covers.
+    pub(crate) watch: Arc<IsrWatch>,
+    wanted: Mutex<Wanted>,
+    pub(super) news: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Wanted {
+    partitions: Vec<Arc<Partition>>,
+    everything: bool,
+    given_up: BTreeSet<PartitionKey>,
+}
+
+impl IsrQueue {
+    /// A follower of the partition may join the ISR, or must leave it.
+    pub(crate) fn add(&self, partition: &Arc<Partition>) {
+        if partition.queue_isr() {
+            self.wanted.lock().partitions.push(Arc::clone(partition));
+            self.news.notify_one();
+        }
+    }
+
+    /// Brokers came or went: which replicas may be in sync has changed wherever one can join or leave.
+    pub(crate) fn add_all(&self) {
+        self.wanted.lock().everything = true;
+        self.news.notify_one();
+    }
+
+    /// This broker is to lead the partition and cannot: another one should.
+    pub(crate) fn give_up(&self, partition: PartitionKey) {
+        self.wanted.lock().given_up.insert(partition);
+        self.news.notify_one();
+    }
+
+    /// Takes the partitions whose leadership was given up since the last call.
+    pub(crate) fn take_given_up(&self) -> Vec<PartitionKey> {
+        let given_up = std::mem::take(&mut self.wanted.lock().given_up);
+        given_up.into_iter().collect()
+    }
+
+    pub(super) fn take(&self, all: &Partitions, now: Duration) -> Vec<Arc<Partition>> {
+        let (mut partitions, everything) = {
+            let mut wanted = self.wanted.lock();
+            let partitions = std::mem::take(&mut wanted.partitions);
+            (partitions, std::mem::take(&mut wanted.everything))
+        };
+        if everything {
+            partitions.extend(self.watched(all, now));
+        }
+        partitions
+    }
+
+    /// The partitions whose ISR may change by time alone.
+    fn watched(&self, all: &Partitions, now: Duration) -> impl Iterator<Item = Arc<Partition>> {
+        let watched = self.watch.begin_look(now).into_iter();
+        watched.filter_map(|(topic_id, index)| all.get(topic_id, index))
+    }
+
+    /// The partitions for the periodic check with this number.
+    pub(super) fn turn(
+        &self,
+        all: &Partitions,
+        now: Duration,
+        number: usize,
+    ) -> Vec<Arc<Partition>> {
+        let mut partitions: Vec<_> = self.watched(all, now).collect();
+        if number.is_multiple_of(RESTING_TURNS) {
+            let part = number / RESTING_TURNS % RESTING_PARTS;
+            partitions.extend(all.every(RESTING_PARTS, part));
+        }
+        partitions
+    }
+}
+
 #[cfg(test)]
-#[path = "isr_tests.rs"]
 mod tests;

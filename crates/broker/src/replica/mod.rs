@@ -12,18 +12,26 @@
 
 mod conversation;
 mod directories;
-mod directory_queue;
 mod giving_up;
 mod isr;
-mod isr_queue;
 mod lazy_timer;
 mod peers;
 mod receiver;
 pub(crate) mod recovery;
-mod replication;
 mod sender;
 mod tell_logs;
 mod throttle;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use replication::SessionId;
+
+use self::directories::DirectoryQueue;
+use self::isr::IsrQueue;
+use self::peers::Peers;
+use self::throttle::Throttle;
+use crate::partition::TailBudget;
 
 pub(crate) use directories::assign_directories;
 #[cfg(test)]
@@ -33,6 +41,39 @@ pub(crate) use isr::keep_isrs;
 pub(crate) use isr::unfit_heirs;
 pub(crate) use peers::ChangedPartitions;
 pub(crate) use receiver::receive;
-pub(crate) use replication::Replication;
 pub(crate) use sender::send_to_followers;
 pub(crate) use tell_logs::tell_logs;
+
+/// Bytes of recent appends that all partitions keep for their followers.
+const TAIL_BYTES_MAX: usize = 64 << 20;
+
+/// The state that the replication tasks of a broker share.
+#[derive(Debug)]
+pub(crate) struct Replication {
+    pub(crate) peers: Peers,
+    pub(crate) isr: IsrQueue,
+    pub(crate) directories: DirectoryQueue,
+    pub(crate) tail_budget: Arc<TailBudget>,
+    leader_throttle: Throttle,
+    follower_throttle: Throttle,
+    next_session: AtomicU64,
+}
+
+impl Replication {
+    pub(crate) fn new() -> Self {
+        Self {
+            peers: Peers::default(),
+            isr: IsrQueue::default(),
+            directories: DirectoryQueue::default(),
+            tail_budget: TailBudget::new(TAIL_BYTES_MAX),
+            leader_throttle: Throttle::of_leader(),
+            follower_throttle: Throttle::of_follower(),
+            next_session: AtomicU64::new(1),
+        }
+    }
+
+    /// Names one opening of a partition on a stream. Never the same twice.
+    pub(crate) fn session_id(&self) -> SessionId {
+        SessionId(self.next_session.fetch_add(1, Ordering::Relaxed))
+    }
+}

@@ -291,6 +291,43 @@ async fn missing_records_are_answered_and_do_not_hang() {
 }
 
 #[tokio::test]
+async fn each_partition_gets_its_own_result_with_and_without_stages() {
+    // A transactional id sends the request through the stages, although no batch is transactional.
+    for transactional_id in [None, Some("id".into())] {
+        let broker = TestBroker::start().await;
+        broker.create_topic("t", 1).await;
+        broker.create_topic("u", 1).await;
+        let client = broker.client().await;
+        let topic = |name: &str, indexes: &[i32]| TopicProduceData {
+            name: name.into(),
+            partition_data: (indexes.iter())
+                .map(|&index| PartitionProduceData {
+                    index,
+                    records: Some(batch(&[name]).into()),
+                })
+                .collect(),
+            ..TopicProduceData::default()
+        };
+        let mut request = client.produce_request("t", 0, 1, None);
+        request.transactional_id = transactional_id;
+        request.topic_data = vec![
+            topic("t", &[7, 0]),
+            topic("t", &[]),
+            topic("missing", &[0]),
+            topic("u", &[0, 0]),
+        ];
+        let topics = client.call(&request, 12).await.responses;
+        let results: Vec<_> = (topics.iter())
+            .flat_map(|topic| &topic.partition_responses)
+            .map(|partition| (partition.error_code, partition.base_offset))
+            .collect();
+        let unknown = (ErrorCode::UnknownTopicOrPartition.to_wire(), -1);
+        assert_eq!(results, [unknown, (0, 0), unknown, (0, 0), (0, 1)]);
+        assert_eq!(client.read_all("u").await.len(), 2);
+    }
+}
+
+#[tokio::test]
 async fn unknown_acks_are_an_error_of_each_partition() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;

@@ -329,12 +329,12 @@ async fn records_whose_transaction_ends_while_they_are_verified_do_not_begin_ano
     tokio::join!(client.add(&["t"]), broker.follow_to(2));
     let partition = broker.state.partitions.get_by_name("t", 0).expect("there");
     let producer = types::ProducerIdAndEpoch::new(7, 0);
-    let question = partition.question(producer).expect("not open");
+    let unverified = partition.start_verification(producer).expect("not open");
     tokio::join!(client.end(FIRST, 0, false), broker.follow_to(3));
     client.has_state("CompleteAbort").await;
     // Also where the client sends its records in the second protocol, and its `EndTxn` in the first.
     for bumps_epoch in [false, true] {
-        let guard = Some(question.confirmed(bumps_epoch));
+        let guard = Some(unverified.confirmed(bumps_epoch));
         let appended = partition.append(guard, &record(0, 0), true, true, START_MS);
         assert!(appended.is_err(), "{appended:?}");
     }

@@ -1,10 +1,10 @@
-//! Schema validation: a verdict depends on the record alone.
+//! Schema validation: a result depends on the record alone.
 
 use protocol::records::RecordHeader;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::schema_registry::validation::{self, Sent, Unvalidated};
+use crate::schema_registry::validation::{self, BatchToValidate, SchemaValidationError};
 
 /// What begins a value of schema 1.
 const PREFIX: &str = "\0\0\0\0\x01";
@@ -27,9 +27,9 @@ async fn validating(schema: &Value) -> TestBroker {
     broker
 }
 
-fn sent(broker: &TestBroker, records: Bytes) -> Sent {
+fn sent(broker: &TestBroker, records: Bytes) -> BatchToValidate {
     let partition = broker.state.partitions.get_by_name("t", 0).unwrap();
-    Sent {
+    BatchToValidate {
         topic: "t".into(),
         settings: Arc::clone(&partition.settings()),
         records,
@@ -76,8 +76,11 @@ async fn a_batch_that_is_not_checked_in_time_is_neither_appended_nor_called_inva
     let broker = validating(&json!({})).await;
     let sent = sent(&broker, batch(&[&format!("{PREFIX}1")]));
     let now = broker.state.clock.monotonic();
-    let verdict = validation::in_full(&broker.state, sent, &mut true, now).await;
-    assert!(matches!(verdict, Err(Unvalidated::TimedOut)), "{verdict:?}");
+    let result = validation::in_full(&broker.state, sent, &mut true, now).await;
+    assert!(
+        matches!(result, Err(SchemaValidationError::TimedOut)),
+        "{result:?}"
+    );
 }
 
 #[tokio::test]

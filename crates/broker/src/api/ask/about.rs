@@ -4,7 +4,7 @@ use config::server::{Listener, ServerConfig};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde_json::{Value, json};
 
-use super::asking::Asking;
+use super::Asking;
 
 /// Every client may know where else it can open the console: it needs that when a broker dies.
 pub(super) fn answer(asking: &Asking) -> Value {

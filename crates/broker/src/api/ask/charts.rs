@@ -4,7 +4,7 @@ use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
 use types::TimestampMs;
 
-use super::asking::{Asking, Refused};
+use super::{Asking, Refused};
 use crate::broker_metrics::charts::{EVERY_MS, FIGURES, Values};
 
 #[derive(Debug, Deserialize)]

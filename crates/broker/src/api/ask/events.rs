@@ -4,7 +4,7 @@ use events::{Found, Question, TopicAt, TopicQuestion, Unanswered, as_seen_by};
 use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
-use super::asking::{Asking, Refused};
+use super::{Asking, Refused};
 
 /// More than there are. Each is compared with every event.
 const CODES_MAX: usize = 100;

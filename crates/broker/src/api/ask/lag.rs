@@ -9,9 +9,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use types::{ErrorCode, NodeId, TimestampMs};
 
-use super::asking::{Asking, Refused};
-use crate::broker_metrics::lag::measure;
-use crate::broker_metrics::lag::{self, EVERY_MS, Measurement};
+use super::{Asking, Refused};
+use crate::broker_metrics::lag::{self, EVERY_MS, Measurement, measure};
 use crate::coordinators::group::partition_of;
 
 /// Later requests of the connection wait as long. A measurement takes 1.5 s if a leader is dead.

@@ -3,8 +3,7 @@
 use registry::{BODY_BYTES_MAX, Call};
 use types::ErrorCode;
 
-use super::Answering;
-use super::asking::{Asking, Refused};
+use super::{Answering, Asking, Refused};
 use crate::schema_registry;
 
 /// In the question the body is a string, so its quotes are escaped once more.

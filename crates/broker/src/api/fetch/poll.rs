@@ -1,4 +1,5 @@
-//! Rounds until there is enough, or the time is over.
+//! The long poll of a fetch: reads again until there are `fetch.min.bytes`, or `fetch.max.wait.ms` has passed. Kafka:
+//! `DelayedFetch`.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! `TxnOffsetCommit` (28): how far a group has come if a transaction is committed.
 //!
 //! It is an `OffsetCommit` whose batch belongs to the transaction. So the group's partition of `__consumer_offsets` is
-//! admitted to the transaction like that of any record.
+//! verified with the transaction coordinator like any other partition.
 
 use std::sync::Arc;
 
@@ -66,16 +66,16 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
         FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
         _ => Protocol::First,
     };
-    let mut admitting = PendingVerification::new(id, producer, protocol);
-    if let Some(guard) = admitting.include(partition) {
+    let mut pending = PendingVerification::new(id, producer, protocol);
+    if let Some(guard) = pending.include(partition) {
         return respond(ctx, &request, Ok(guard), refused);
     }
     let state = Arc::clone(ctx.state);
     ctx.defer(
-        async move { admitting.ask(&state).await.pop() },
-        move |ctx, verdict| {
+        async move { pending.verify(&state).await.pop() },
+        move |ctx, result| {
             let knows_abortable = ctx.version() >= FIRST_VERSION_WITH_ABORTABLE;
-            let guard = verdict.unwrap_or(Err(VerificationError::Unanswered));
+            let guard = result.unwrap_or(Err(VerificationError::Unanswered));
             let guard = guard
                 .map_err(|why| why.code(knows_abortable, ErrorCode::CoordinatorLoadInProgress));
             respond(ctx, &request, guard, refused)

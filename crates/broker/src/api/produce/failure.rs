@@ -1,4 +1,4 @@
-//! Why a partition's records were refused, in Kafka's codes.
+//! Maps the errors of the stages and of the log to the error codes of a `Produce` response.
 
 use protocol::Str;
 use protocol::messages::produce::{BatchIndexAndErrorMessage, PartitionProduceResponse};
@@ -9,22 +9,22 @@ use types::{ErrorCode, Offset};
 
 use crate::coordinators::transaction::VerificationError;
 use crate::partition::{AppendFailure, Partition};
-use crate::schema_registry::validation::Unvalidated;
+use crate::schema_registry::validation::SchemaValidationError;
 
-/// Since which version an answer may explain itself (KIP-467).
+/// The first version whose response has error messages (KIP-467).
 const FIRST_VERSION_WITH_MESSAGES: i16 = 8;
-/// Since which version clients know what a failed disk is. Older ones look for another leader.
+/// The first version whose clients know `KAFKA_STORAGE_ERROR`. Older ones get `NOT_LEADER_OR_FOLLOWER`.
 const FIRST_VERSION_WITH_STORAGE_ERROR: i16 = 4;
-/// Since which version clients know that an abort is enough (KIP-890).
+/// The first version whose clients know `TRANSACTION_ABORTABLE` (KIP-890).
 const FIRST_VERSION_WITH_ABORTABLE: i16 = 11;
 
 const UNKNOWN_OFFSET: Offset = -1;
 
-/// What the producer is told.
+/// The error for one partition of a response.
 #[derive(Debug)]
 pub(super) struct Failure {
     pub(super) code: ErrorCode,
-    /// Kafka names the log's start where the log itself refused, and -1 elsewhere.
+    /// As in Kafka, this is -1 unless the log itself rejected the batch.
     log_start_offset: Offset,
     message: Option<String>,
     record_errors: Vec<BatchIndexAndErrorMessage>,
@@ -72,15 +72,15 @@ impl Failure {
     }
 }
 
-/// The code for what the transaction's coordinator said. As in Kafka, one that does not answer counts as too few replicas,
-/// which every producer retries without looking for another leader.
-pub(super) fn of_unadmitted(why: VerificationError, version: i16) -> Failure {
-    let message = match why {
+/// As in Kafka, a coordinator that does not respond maps to `NOT_ENOUGH_REPLICAS`, which every producer retries without
+/// refreshing its metadata.
+pub(super) fn of_verification(error: VerificationError, version: i16) -> Failure {
+    let message = match error {
         VerificationError::Unanswered => Some("The transaction's coordinator does not answer."),
         VerificationError::NotAdded => Some("The partition was not added to the transaction."),
         VerificationError::Refused(_) => None,
     };
-    let code = why.code(
+    let code = error.code(
         version >= FIRST_VERSION_WITH_ABORTABLE,
         ErrorCode::NotEnoughReplicas,
     );
@@ -90,25 +90,24 @@ pub(super) fn of_unadmitted(why: VerificationError, version: i16) -> Failure {
     }
 }
 
-/// The code for records that have not passed the topic's schema validation. A registry that does not answer counts as too
-/// few replicas, like a coordinator.
-pub(super) fn of_unvalidated(partition: &Partition, why: Unvalidated) -> Failure {
-    let (index, message) = match why {
-        Unvalidated::NotLeader => return ErrorCode::NotLeaderOrFollower.into(),
-        Unvalidated::Corrupt => return ErrorCode::CorruptMessage.into(),
-        Unvalidated::Unanswered => {
+/// A schema registry that does not respond maps to `NOT_ENOUGH_REPLICAS`, as a coordinator does.
+pub(super) fn of_schema_validation(partition: &Partition, error: SchemaValidationError) -> Failure {
+    let (index, message) = match error {
+        SchemaValidationError::NotLeader => return ErrorCode::NotLeaderOrFollower.into(),
+        SchemaValidationError::Corrupt => return ErrorCode::CorruptMessage.into(),
+        SchemaValidationError::Unanswered => {
             return Failure {
                 message: Some("The schema registry does not answer.".to_owned()),
                 ..ErrorCode::NotEnoughReplicas.into()
             };
         }
-        Unvalidated::TimedOut => {
+        SchemaValidationError::TimedOut => {
             return Failure {
                 message: Some("Schema validation did not finish in time.".to_owned()),
                 ..ErrorCode::RequestTimedOut.into()
             };
         }
-        Unvalidated::Record(index, message) => (index, message),
+        SchemaValidationError::Record(index, message) => (index, message),
     };
     debug!(partition = %partition.topic_partition(), index, reason = ?message, "records refused");
     partition.traffic().on_produce();
@@ -123,7 +122,7 @@ pub(super) fn of_unvalidated(partition: &Partition, why: Unvalidated) -> Failure
     }
 }
 
-/// The code for what the partition said. Failures of this machine are logged here.
+/// Maps the error of an append, and logs storage errors.
 pub(super) fn of(partition: &Partition, failure: AppendFailure) -> Failure {
     let name = partition.topic_partition();
     debug!(partition = %name, ?failure, "records refused");

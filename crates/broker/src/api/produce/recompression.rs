@@ -1,105 +1,62 @@
-//! Batches for topics with a custom compression level are validated and recompressed on threads of their own. A high
-//! level takes up to a second for each megabyte, for which a request thread would serve no other client.
+//! The stage of `Produce` that validates and recompresses batches for topics with a custom compression level, on the
+//! compressor threads. A high level takes up to a second for each megabyte, too long for a request thread.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
-use net::server::Reply;
 use protocol::messages::produce::ProduceRequest;
-use protocol::records::{Invalid, Validated, validate_for_append};
-use security::acl::{Operation, ResourceKind};
+use protocol::records::{Validated, validate_for_append};
 
-use super::naming::topic_ref;
-use crate::api::{Ctx, lookup};
-use crate::partition::Partition;
+use super::{FIRST_VERSION_WITH_ZSTD, ResolvedBatch, ResolvedBatches, StageOutcome};
+use crate::api::Ctx;
+use crate::state::BrokerState;
 
 /// How much larger than they arrived a request's batches may become while they wait for each other. A hundred bytes
 /// can grow to a megabyte, so the batches beyond this limit are left to be compressed one by one when they are appended.
 const GROWTH_BYTES_MAX: usize = 16 << 20;
 
-/// The positions of a topic in the request and of a partition in that topic.
-type Position = (usize, usize);
+/// Whether a topic on this broker has ever had a custom compression level.
+pub(super) fn is_needed(state: &BrokerState) -> bool {
+    state.has_custom_compression_level.load(Ordering::Acquire)
+}
 
-/// The batches as they have to be stored. Those that are missing are validated when they are appended, at the
-/// default level.
-pub(super) type RecompressedBatches = BTreeMap<Position, Result<Validated, Invalid>>;
-
-/// Calls `resume` with the request's recompressed batches; at once if it has none to recompress.
+/// A batch that gets no result here is validated when it is appended, and compressed at the default level.
 pub(super) fn recompress(
     ctx: &Ctx<'_>,
-    request: ProduceRequest,
-    is_zstd_allowed: bool,
-    resume: impl FnOnce(&Ctx<'_>, ProduceRequest, RecompressedBatches) -> Reply + Send + 'static,
-) -> Reply {
-    let batches = batches_to_recompress(ctx, &request);
-    if batches.is_empty() {
-        return resume(ctx, request, RecompressedBatches::new());
+    _request: &ProduceRequest,
+    mut batches: ResolvedBatches,
+) -> StageOutcome {
+    if !is_needed(ctx.state) || !batches.iter().flatten().any(needs_recompression) {
+        return StageOutcome::Ready(batches);
     }
     let state = Arc::clone(ctx.state);
-    let recompressed = async move {
-        let mut results = RecompressedBatches::new();
+    let is_zstd_allowed = ctx.version() >= FIRST_VERSION_WITH_ZSTD;
+    StageOutcome::Deferred(Box::pin(async move {
         let mut growth_bytes = 0;
         // One job for each batch, so that other connections take turns with a large request.
-        for (position, partition, records) in batches {
-            if growth_bytes > GROWTH_BYTES_MAX {
-                break;
+        for batch in &mut batches {
+            let Ok(batch) = batch else { continue };
+            if growth_bytes > GROWTH_BYTES_MAX || !needs_recompression(batch) {
+                continue;
             }
-            let sent_bytes = records.len();
-            let rules = partition
-                .settings()
-                .rules(is_zstd_allowed, state.clock.wall_ms());
+            let (records, now_ms) = (batch.records.clone(), state.clock.wall_ms());
+            let rules = batch.partition.settings().rules(is_zstd_allowed, now_ms);
             let job = state
                 .compressors
                 .run_if_wanted(move |_| validate_for_append(&records, &rules));
             if let Ok(job) = job
                 && let Ok(result) = job.await
             {
-                if let Ok(Validated { batch, .. }) = &result {
-                    growth_bytes += batch.bytes.len().saturating_sub(sent_bytes);
+                if let Ok(Validated { batch: stored, .. }) = &result {
+                    growth_bytes += stored.bytes.len().saturating_sub(batch.records.len());
                 }
-                results.insert(position, result);
+                batch.recompressed = Some(result);
             }
         }
-        results
-    };
-    ctx.defer(recompressed, move |ctx, results| {
-        resume(ctx, request, results)
-    })
+        batches
+    }))
 }
 
-/// The batches for partitions that are led here, have a custom level, and that the client may write to.
-fn batches_to_recompress(
-    ctx: &Ctx<'_>,
-    request: &ProduceRequest,
-) -> Vec<(Position, Arc<Partition>, Bytes)> {
-    let mut batches = Vec::new();
-    if !ctx
-        .state
-        .has_custom_compression_level
-        .load(Ordering::Acquire)
-    {
-        return batches;
-    }
-    let image = ctx.image();
-    for (topic_position, topic) in request.topic_data.iter().enumerate() {
-        let topic_ref = topic_ref(ctx.version(), &topic.name, topic.topic_id);
-        for (position, data) in topic.partition_data.iter().enumerate() {
-            let Ok(partition) = lookup::find(ctx.state, &image, topic_ref, data.index) else {
-                continue;
-            };
-            let name = &partition.topic_partition().topic;
-            if partition.settings().compresses_at_custom_level()
-                && partition.led_since().is_some()
-                && ctx
-                    .guard(&image)
-                    .may(Operation::Write, ResourceKind::Topic, name)
-            {
-                let records = data.records.clone().unwrap_or_default().to_bytes();
-                batches.push(((topic_position, position), partition, records));
-            }
-        }
-    }
-    batches
+fn needs_recompression(batch: &ResolvedBatch) -> bool {
+    batch.partition.settings().compresses_at_custom_level() && batch.partition.led_since().is_some()
 }

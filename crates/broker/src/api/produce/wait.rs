@@ -1,5 +1,5 @@
-//! Answering later: when all in-sync replicas have the records, or the leader has synced them, or the
-//! request's time is over.
+//! Delays a `Produce` response until all in-sync replicas have the records, the leader of a durable topic has synced
+//! them, or the request times out. Kafka: `DelayedProduce`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,35 +9,36 @@ use protocol::Str;
 use protocol::messages::produce::{PartitionProduceResponse, ProduceResponse};
 use types::ErrorCode;
 
+use super::append::{endpoints, name_leader};
 use crate::api::Ctx;
 use crate::api::hints::Hints;
 use crate::api::lookup::TopicRef;
 use crate::executor::timers::Deadline;
 use crate::partition::{AckOutcome, Appended, Commit, Partition, PendingAcks};
 
-/// About what a request holds for each partition while it waits: its part of the response, and a place in a queue.
+/// The approximate memory that a waiting request holds for each partition: its part of the response and a queue entry.
 const PARTITION_BYTES: usize = 256;
 
-/// A partition whose records are not where the producer wants them yet.
+/// An appended batch that does not satisfy the request's `acks` yet.
 #[derive(Debug)]
-pub(super) struct Unfinished {
-    /// Its topic's place in the response, and its own within that.
-    pub(super) place: (usize, usize),
+pub(super) struct Unacknowledged {
+    /// The index of the topic in the response, and that of the partition in the topic.
+    pub(super) position: (usize, usize),
     pub(super) partition: Arc<Partition>,
     pub(super) appended: Appended,
 }
 
-/// Queues the request at its partitions and answers when the last one is done.
+/// Queues the request at its partitions and responds when the last one has acknowledged.
 pub(super) fn respond_when_acknowledged(
     ctx: &Ctx<'_>,
     mut response: ProduceResponse,
-    unfinished: Vec<Unfinished>,
+    unacknowledged: Vec<Unacknowledged>,
     needs_all: bool,
     timeout_ms: i32,
 ) -> Reply {
-    let (pending, done) = PendingAcks::new(unfinished.len());
-    let mut waiting = Vec::with_capacity(unfinished.len());
-    for (index, one) in unfinished.into_iter().enumerate() {
+    let (pending, done) = PendingAcks::new(unacknowledged.len());
+    let mut waiting = Vec::with_capacity(unacknowledged.len());
+    for (index, one) in unacknowledged.into_iter().enumerate() {
         let (partition, appended) = (&one.partition, &one.appended);
         let commit = if needs_all {
             partition.wait_for_commit(appended, &pending, index)
@@ -47,7 +48,7 @@ pub(super) fn respond_when_acknowledged(
         if let Commit::Over(outcome) = commit {
             pending.complete(index, outcome);
         }
-        waiting.push((one.place, one.partition.topic_id()));
+        waiting.push((one.position, one.partition.topic_id()));
     }
     let timeout = Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0));
     let deadline = Deadline::new(&ctx.state.timers, timeout, pending);
@@ -73,10 +74,10 @@ pub(super) fn respond_when_acknowledged(
             finish(partition, outcome);
             if outcome == AckOutcome::NotLeader {
                 let topic = TopicRef::Id(topic_id);
-                super::name_leader(&mut hints, topic, partition, responder.version);
+                name_leader(&mut hints, topic, partition, responder.version);
             }
         }
-        let named = super::endpoints(&hints).into_iter();
+        let named = endpoints(&hints).into_iter();
         for endpoint in named {
             if !response.node_endpoints.contains(&endpoint) {
                 response.node_endpoints.push(endpoint);
@@ -93,6 +94,6 @@ fn finish(response: &mut PartitionProduceResponse, outcome: AckOutcome) {
         AckOutcome::NotLeader => ErrorCode::NotLeaderOrFollower,
         AckOutcome::TimedOut => ErrorCode::RequestTimedOut,
     };
-    // The offsets stay: Kafka answers them as well, since the records are in the log.
+    // The offsets stay: Kafka returns them as well, since the records are in the log.
     response.error_code = code.to_wire();
 }

@@ -1,21 +1,94 @@
-//! The groups and offsets to measure: the first in the order of their names, up to the limits.
+//! A measurement of consumer lag, and the choice of its groups and offsets: the first by name, up to the limits.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use coordinator::{GroupId, Position, Standing};
 use metadata::MetadataImage;
-use types::{Offset, PartitionIndex, TimestampMs, TopicId};
+use types::{NodeId, Offset, PartitionIndex, TimestampMs, TopicId};
 
-use crate::broker_metrics::lag::{Behind, Group, Measurement};
 use crate::broker_metrics::limit;
 use crate::state::BrokerState;
 
-/// A group's id stands in every one of its series, and may have 32,767 bytes. This is a little more than a topic's name.
+/// The groups of this broker at one moment.
+#[derive(Debug, Default)]
+pub(crate) struct Measurement {
+    /// When the measurement finished, on the monotonic clock.
+    pub(crate) finished: Duration,
+    pub(crate) at_ms: TimestampMs,
+    /// Ordered by group id.
+    pub(crate) groups: Vec<Group>,
+    /// The number of groups in each state, including the groups that are left out.
+    pub(crate) states: BTreeMap<&'static str, usize>,
+    /// Shards whose groups are not known yet.
+    pub(crate) loading_count: usize,
+    pub(crate) groups_left_out: usize,
+    pub(crate) offsets_left_out: usize,
+}
+
+/// One group in a measurement.
+#[derive(Debug)]
+pub(crate) struct Group {
+    pub(crate) id: GroupId,
+    pub(crate) member_count: usize,
+    /// By topic and partition.
+    pub(crate) offsets: Vec<Behind>,
+    /// Whether none of its offsets is left out.
+    pub(crate) is_whole: bool,
+}
+
+/// A committed offset, and the response of the partition's leader for it.
+#[derive(Debug)]
+pub(crate) struct Behind {
+    pub(crate) position: Position,
+    pub(crate) leader: Option<NodeId>,
+    pub(crate) high_watermark: Option<Offset>,
+    /// The timestamp of the first batch that the group has not consumed.
+    pub(crate) timestamp_ms: Option<TimestampMs>,
+}
+
+impl Behind {
+    /// Returns `None` if the leader did not respond. A group may commit an offset beyond the end.
+    pub(crate) fn lag(&self) -> Option<i64> {
+        Some(
+            self.high_watermark?
+                .saturating_sub(self.position.offset)
+                .max(0),
+        )
+    }
+
+    /// The timestamp of the oldest record that waits for the group, if one does and it is known.
+    pub(crate) fn waiting_since_ms(&self) -> Option<TimestampMs> {
+        self.timestamp_ms
+            .filter(|ms| *ms >= 0 && self.lag() > Some(0))
+    }
+}
+
+/// The lag in seconds at `at_ms`. A producer's clock may be ahead.
+pub(crate) fn lag_seconds(
+    lag: i64,
+    waiting_since_ms: Option<TimestampMs>,
+    at_ms: TimestampMs,
+) -> Option<f64> {
+    if lag == 0 {
+        return Some(0.0);
+    }
+    let age_ms = u64::try_from(at_ms.saturating_sub(waiting_since_ms?)).unwrap_or(0);
+    Some(metrics::real(age_ms) / 1000.0)
+}
+
+impl Measurement {
+    pub(crate) fn group(&self, id: &str) -> Option<&Group> {
+        let found = self.groups.binary_search_by(|group| (*group.id).cmp(id));
+        self.groups.get(found.ok()?)
+    }
+}
+
+/// The limit for a group id, which is a label of all its series and may have 32,767 bytes.
 const ID_BYTES_MAX: usize = 255;
 
-/// A measurement in which no leader has been asked yet. It has the timestamps that `before` knew. Takes each shard's lock
-/// twice.
+/// Collects the committed offsets, and reuses the timestamps of `before`. Takes each shard's lock twice.
 pub(super) fn gather(state: &BrokerState, before: Option<&Measurement>) -> Measurement {
     let image = Arc::clone(&state.image());
     let mut measurement = Measurement::default();

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use coordinator::GroupId;
 use types::TimestampMs;
 
-use super::measurement::{Behind, Group, Measurement, lag_seconds};
+use super::gather::{Behind, Group, Measurement, lag_seconds};
 
-/// Between two points.
+/// The interval between two points.
 pub(crate) const EVERY_MS: i64 = 10_000;
 const KEPT_MS: i64 = 3_600_000;
 
@@ -16,7 +16,7 @@ const KEPT_MS: i64 = 3_600_000;
 #[derive(Debug, Default)]
 pub(super) struct History(BTreeMap<GroupId, VecDeque<Run>>);
 
-/// Measurements one after the other that found the same.
+/// Consecutive measurements with the same result.
 #[derive(Clone, Copy, Debug)]
 struct Run {
     from_ms: TimestampMs,
@@ -42,7 +42,7 @@ pub(crate) struct Point {
 }
 
 impl Total {
-    /// `None` if a part is missing: the sum would look like progress.
+    /// Returns `None` if a partition is missing, because the smaller sum would look like progress.
     fn of(group: &Group) -> Option<Self> {
         let mut lags = group.offsets.iter().map(Behind::lag);
         let lag = lags.try_fold(0_i64, |sum, lag| Some(sum.saturating_add(lag?)))?;

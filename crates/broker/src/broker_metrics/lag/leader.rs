@@ -1,4 +1,4 @@
-//! The leader's side: where its partitions end, and how old the records at some offsets are.
+//! The leader's side of a lag measurement: high watermarks, and the timestamps of the records at committed offsets.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -15,14 +15,14 @@ use types::{Offset, TimestampMs};
 use crate::executor::workers::run_blocking;
 use crate::state::BrokerState;
 
-/// Timestamps that are read for one question. Each is a lookup in an index and a read of the log.
+/// The most timestamps read for one request. Each costs an index lookup and a read of the log.
 const TIMESTAMPS_MAX: usize = 500;
 /// No further timestamp is read after this time.
 const READING_MAX: Duration = Duration::from_millis(400);
 /// How long timestamps are waited for, so that a disk that hangs does not cost the coordinator the high watermarks.
 const TIMESTAMPS_WITHIN: Duration = Duration::from_millis(700);
 
-/// Answers the coordinators on other brokers.
+/// Serves lag requests from the group coordinators on other brokers.
 #[derive(Debug)]
 pub(crate) struct OwnEnds(pub(crate) Arc<BrokerState>);
 
@@ -36,7 +36,7 @@ impl Leader for OwnEnds {
 
 /// A timestamp to read.
 struct Wanted {
-    /// Its place among the positions.
+    /// The index in the request's positions.
     place: usize,
     lag: i64,
     offset: Offset,
@@ -71,7 +71,7 @@ pub(super) async fn ends(state: Arc<BrokerState>, positions: Vec<Position>) -> V
     ends
 }
 
-/// The thread keeps the permit: it goes on when the caller has given up.
+/// The thread holds the permit, because it keeps running after the caller has timed out.
 async fn on_thread<T: Send + 'static>(
     threads: &Arc<Semaphore>,
     work: impl FnOnce() -> T + Send + 'static,

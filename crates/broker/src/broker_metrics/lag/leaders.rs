@@ -1,4 +1,4 @@
-//! The coordinator's side: asks all leaders at once.
+//! The coordinator's side of a lag measurement: queries all leaders concurrently.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,14 +12,14 @@ use tracing::debug;
 use types::NodeId;
 
 use super::leader;
-use crate::broker_metrics::lag::{Behind, Measurement};
+use super::{Behind, Measurement};
 use crate::peers::address_of;
 use crate::state::BrokerState;
 
 /// How long a leader may take. A scrape waits 2 s for the whole measurement.
 const ANSWER_MAX: Duration = Duration::from_millis(1500);
 
-/// Fills in what the leaders tell.
+/// Fills in the high watermarks and timestamps from the leaders.
 ///
 /// # Cancel safety
 /// Cancel-safe.
@@ -56,7 +56,7 @@ async fn fill_in(state: &Arc<BrokerState>, leader: NodeId, offsets: Vec<&mut Beh
     }
 }
 
-/// On a connection of its own: one that stayed open would keep an idle cluster busy with pings.
+/// Uses a new connection each time, because an open one would keep an idle cluster busy with pings.
 async fn ends(
     state: &Arc<BrokerState>,
     leader: NodeId,

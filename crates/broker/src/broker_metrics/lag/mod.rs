@@ -1,4 +1,4 @@
-//! Measures how far the groups that this broker coordinates are behind.
+//! Measures the consumer lag of the groups that this broker coordinates.
 //!
 //! ```text
 //!  a scrape, the console, or activity ─► offsets of the shards ─► each leader is asked ─► Measurement ─► history
@@ -11,7 +11,6 @@ mod gather;
 mod history;
 mod leader;
 mod leaders;
-mod measurement;
 mod series;
 
 use std::sync::Arc;
@@ -26,12 +25,12 @@ use types::TimestampMs;
 use crate::executor::workers::run_blocking;
 use crate::state::BrokerState;
 
+pub(crate) use gather::{Behind, Measurement, lag_seconds};
 pub(crate) use history::{EVERY_MS, Point};
 pub(crate) use leader::OwnEnds;
-pub(crate) use measurement::{Behind, Group, Measurement, lag_seconds};
 pub(super) use series::write;
 
-/// Between two measurements, however often they are asked for: each locks all shards and calls every leader.
+/// The shortest interval between two measurements, since each locks all shards and calls every leader.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 
 /// Measures whenever that is due, until `stop`.
@@ -64,7 +63,7 @@ pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<Measurement>
         false => (Measurement::default(), turn),
         true => {
             let state = Arc::clone(state);
-            // The thread has the turn: it may wait for a shard's lock longer than the caller does.
+            // The thread holds the permit, because it may wait for a shard's lock longer than the caller does.
             let gather = move || (gather::gather(&state, before.as_deref()), turn);
             run_blocking(gather).await.ok()?
         }
@@ -76,13 +75,13 @@ pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<Measurement>
     Some(measurement)
 }
 
-/// Between two measurements for the history.
+/// The interval between two measurements for the history.
 const EVERY: Duration = Duration::from_millis(EVERY_MS.unsigned_abs());
 /// How long measuring goes on after the console has asked.
 const INTEREST: Duration = Duration::from_mins(1);
 /// Threads that look up high watermarks at the same time, and as many that read timestamps.
 pub(crate) const THREADS_MAX: usize = 2;
-/// An older measurement is not told as the present.
+/// An older measurement is not reported as current.
 const AGE_MAX: Duration = Duration::from_secs(5);
 
 /// The newest measurement, and the history. Shared; the lock is never held across a wait.

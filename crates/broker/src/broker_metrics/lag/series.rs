@@ -3,7 +3,7 @@
 use metrics::names::groups as names;
 use metrics::{Family, Labels, Page, Subject, Value};
 
-use crate::broker_metrics::lag::{Behind, Measurement, lag_seconds};
+use super::{Behind, Measurement, lag_seconds};
 
 /// Writes the groups that the reader may see, with their offsets in the topics that it may see.
 pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measurement) {

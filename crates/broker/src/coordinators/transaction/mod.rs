@@ -11,15 +11,15 @@
 //! [`crate::coordinators::runtime`]. The two requests travel on the streams of [`rpc::requests`], or are calls within this broker.
 
 mod add;
-mod admit;
 mod deliver;
 mod host;
 mod markers;
 mod shards;
+mod verification;
 
 pub(crate) use add::{Addition, add_batched, find_by_id, find_by_name};
-pub(crate) use admit::{PendingVerification, VerificationError};
 pub(crate) use coordinator::transaction::TRANSACTIONS_TOPIC;
 pub(crate) use deliver::run;
 pub(crate) use markers::{response as markers_response, write_requested};
 pub(crate) use shards::Transactions;
+pub(crate) use verification::{PendingVerification, VerificationError};

@@ -16,7 +16,7 @@ const SCHEMA_HEADERS: &[&[u8]] = &[KEY_HEADER.as_bytes(), VALUE_HEADER.as_bytes(
 
 /// A producer's batch for a topic with validation.
 #[derive(Clone, Debug)]
-pub(crate) struct Sent {
+pub(crate) struct BatchToValidate {
     pub(crate) topic: Arc<str>,
     pub(crate) settings: Arc<TopicSettings>,
     pub(crate) records: Bytes,
@@ -24,16 +24,16 @@ pub(crate) struct Sent {
 
 /// Why a batch is not appended.
 #[derive(Debug)]
-pub(crate) enum Unvalidated {
-    /// The record at this place in the batch is refused, for this reason. Later ones were not looked at.
+pub(crate) enum SchemaValidationError {
+    /// The index of the first invalid record, and the reason. Later records were not checked.
     Record(i32, String),
-    /// It was damaged on its way.
+    /// The batch is corrupt.
     Corrupt,
-    /// The registry does not answer.
+    /// The schema registry does not respond.
     Unanswered,
     /// The time for the request was up before all records were checked.
     TimedOut,
-    /// It has not been checked.
+    /// The batch was not validated, because the leadership or the settings changed meanwhile.
     NotLeader,
 }
 
@@ -42,7 +42,7 @@ pub(crate) enum Unvalidated {
 pub(super) enum Cause {
     /// It does not match, or exceeds a limit for one record. Neither depends on the rest of the batch.
     Invalid,
-    /// By what this broker knows its schema is not one of the subject.
+    /// As far as this broker knows, the record's schema is not registered under the subject.
     Unregistered,
     /// The batch is malformed, or the room for decompression was not enough.
     Unreadable,
@@ -62,11 +62,11 @@ pub(super) struct Stop {
 struct Side {
     name: &'static str,
     strategy: SubjectStrategy,
-    /// The schema of the record before, which most often is that of the next.
+    /// The schema of the previous record, which is usually that of the next one too.
     last: Option<(SchemaId, Arc<Known>)>,
 }
 
-impl Sent {
+impl BatchToValidate {
     pub(super) fn context(&self) -> &str {
         self.settings
             .config
@@ -127,11 +127,11 @@ impl Sent {
         Ok(())
     }
 
-    /// The verdict after a check whose result counts.
-    pub(super) fn refuse(&self, stop: Stop) -> Unvalidated {
+    /// The error for a batch whose check has stopped at a record.
+    pub(super) fn refuse(&self, stop: Stop) -> SchemaValidationError {
         match Batch::parse(&self.records).and_then(|batch| batch.check_crc()) {
-            Ok(()) => Unvalidated::Record(stop.index, stop.reason),
-            Err(_) => Unvalidated::Corrupt,
+            Ok(()) => SchemaValidationError::Record(stop.index, stop.reason),
+            Err(_) => SchemaValidationError::Corrupt,
         }
     }
 

@@ -16,6 +16,6 @@ mod batch;
 mod steps;
 mod validator;
 
-pub(crate) use batch::{Sent, Unvalidated};
+pub(crate) use batch::{BatchToValidate, SchemaValidationError};
 pub(crate) use steps::{CHECK_WITHIN, INLINE_STEPS, at_once, in_full};
 pub(crate) use validator::Validator;

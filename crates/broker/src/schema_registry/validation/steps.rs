@@ -1,4 +1,4 @@
-//! The ways to a verdict, the cheapest first.
+//! Validates a batch in the cheapest way that suffices: inline, on a thread, or after fetching its schemas.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use schemas::Budget;
 use schemas::wire::SchemaId;
 use tracing::{info, warn};
 
-use super::batch::{Cause, Sent, Stop, Unvalidated};
+use super::batch::{BatchToValidate, Cause, SchemaValidationError, Stop};
 use super::validator::{KNOWN_BYTES_MAX, Known};
 use crate::executor::workers::Workers;
 use crate::partition::DECOMPRESSED_BYTES_MAX;
@@ -32,11 +32,16 @@ const REFRESH_WITHIN: Duration = Duration::from_millis(500);
 /// Different schemas in one batch.
 const IDS_MAX: usize = 1000;
 
-type Verdict = Result<(), Unvalidated>;
-type SchemaLookup = Arc<dyn Fn(&BrokerState, &Sent, SchemaId) -> Option<Arc<Known>> + Send + Sync>;
+type ValidationOutcome = Result<(), SchemaValidationError>;
+type SchemaLookup =
+    Arc<dyn Fn(&BrokerState, &BatchToValidate, SchemaId) -> Option<Arc<Known>> + Send + Sync>;
 
-/// The verdict, if it takes little work and no question.
-pub(crate) fn at_once(state: &BrokerState, sent: &Sent, budget: &mut Budget) -> Option<Verdict> {
+/// Validates a batch inline. Returns `None` if that needs more than `budget`, or a request to the registry.
+pub(crate) fn at_once(
+    state: &BrokerState,
+    sent: &BatchToValidate,
+    budget: &mut Budget,
+) -> Option<ValidationOutcome> {
     // Decompression is paid for in advance, at a usual ratio.
     budget.spend(sent.records.len() / 8).ok()?;
     let bytes_max = (sent.records.len() * 16).min(INLINE_BYTES_MAX);
@@ -46,14 +51,14 @@ pub(crate) fn at_once(state: &BrokerState, sent: &Sent, budget: &mut Budget) -> 
     }
 }
 
-/// The verdict, whatever it takes. `is_answering` turns false when the registry is silent, so that the further batches of
-/// a request do not wait for it again. `deadline` is on the monotonic clock.
+/// Validates a batch on the validator threads. `is_answering` turns false when the registry does not respond, so that
+/// the other batches of the request do not wait for it again. `deadline` is on the monotonic clock.
 pub(crate) async fn in_full(
     state: &Arc<BrokerState>,
-    sent: Sent,
+    sent: BatchToValidate,
     is_answering: &mut bool,
     deadline: Duration,
-) -> Verdict {
+) -> ValidationOutcome {
     let Err(stop) = check(state, &sent, Arc::new(fresh), deadline).await? else {
         return Ok(());
     };
@@ -69,18 +74,18 @@ pub(crate) async fn in_full(
         };
         size_bytes += found.size_bytes();
         if known.len() == IDS_MAX || size_bytes > KNOWN_BYTES_MAX {
-            return Err(Unvalidated::Record(
+            return Err(SchemaValidationError::Record(
                 0,
                 "The batch names too many schemas.".to_owned(),
             ));
         }
         known.insert(id, found);
     }
-    let fetched = move |_: &BrokerState, _: &Sent, id: SchemaId| known.get(&id).cloned();
+    let fetched = move |_: &BrokerState, _: &BatchToValidate, id: SchemaId| known.get(&id).cloned();
     match check(state, &sent, Arc::new(fetched), deadline).await? {
         Ok(()) => Ok(()),
         Err(stop) if stop.cause == Cause::Unregistered && !*is_answering => {
-            Err(Unvalidated::Unanswered)
+            Err(SchemaValidationError::Unanswered)
         }
         Err(stop) => Err(on_thread(state, &sent, |_, sent| sent.refuse(stop)).await?),
     }
@@ -90,10 +95,10 @@ pub(crate) async fn in_full(
 /// only the deadline ends it. Waiting batches are not kept decompressed, which bounds the memory.
 async fn check(
     state: &Arc<BrokerState>,
-    sent: &Sent,
+    sent: &BatchToValidate,
     lookup: SchemaLookup,
     deadline: Duration,
-) -> Result<Result<(), Stop>, Unvalidated> {
+) -> Result<Result<(), Stop>, SchemaValidationError> {
     let validator = &state.validator;
     let attempts = [
         (&validator.threads, SHARED_STEPS),
@@ -115,10 +120,10 @@ async fn check(
             Some(checked) => return Ok(checked),
         }
     }
-    Err(Unvalidated::TimedOut)
+    Err(SchemaValidationError::TimedOut)
 }
 
-fn fresh(state: &BrokerState, sent: &Sent, id: SchemaId) -> Option<Arc<Known>> {
+fn fresh(state: &BrokerState, sent: &BatchToValidate, id: SchemaId) -> Option<Arc<Known>> {
     let known = state.validator.get(sent.context(), id);
     known.filter(|it| state.clock.monotonic() < it.asked_at + FRESH_FOR)
 }
@@ -126,10 +131,10 @@ fn fresh(state: &BrokerState, sent: &Sent, id: SchemaId) -> Option<Arc<Known>> {
 /// Asks the registry. `None`: it has no such schema.
 async fn fetch(
     state: &Arc<BrokerState>,
-    sent: &Sent,
+    sent: &BatchToValidate,
     id: SchemaId,
     is_answering: &mut bool,
-) -> Result<Option<Arc<Known>>, Unvalidated> {
+) -> Result<Option<Arc<Known>>, SchemaValidationError> {
     let former = state.validator.get(sent.context(), id);
     let call = Call::new(
         "GET",
@@ -151,7 +156,10 @@ async fn fetch(
         let bundle = match reply {
             Some(reply) => serde_json::from_value(reply.body).ok().map(Arc::new),
             None => Some(Arc::clone(
-                &former.as_ref().ok_or(Unvalidated::Unanswered)?.bundle,
+                &former
+                    .as_ref()
+                    .ok_or(SchemaValidationError::Unanswered)?
+                    .bundle,
             )),
         };
         let known =
@@ -183,9 +191,9 @@ fn learn(id: SchemaId, bundle: Arc<Bundle>, former: Option<&Known>, asked_at: Du
 
 async fn on_thread<T: Send + 'static>(
     state: &Arc<BrokerState>,
-    sent: &Sent,
-    job: impl FnOnce(&BrokerState, &Sent) -> T + Send + 'static,
-) -> Result<T, Unvalidated> {
+    sent: &BatchToValidate,
+    job: impl FnOnce(&BrokerState, &BatchToValidate) -> T + Send + 'static,
+) -> Result<T, SchemaValidationError> {
     let threads = &state.validator.threads;
     on_workers(threads, state, sent, |state, sent, _| job(state, sent)).await
 }
@@ -194,11 +202,15 @@ async fn on_thread<T: Send + 'static>(
 async fn on_workers<T: Send + 'static>(
     workers: &Workers,
     state: &Arc<BrokerState>,
-    sent: &Sent,
-    job: impl FnOnce(&BrokerState, &Sent, &dyn Fn() -> bool) -> T + Send + 'static,
-) -> Result<T, Unvalidated> {
+    sent: &BatchToValidate,
+    job: impl FnOnce(&BrokerState, &BatchToValidate, &dyn Fn() -> bool) -> T + Send + 'static,
+) -> Result<T, SchemaValidationError> {
     let (own, sent) = (Arc::clone(state), sent.clone());
     let done = workers.run_if_wanted(move |is_wanted| job(&own, &sent, is_wanted));
-    let done = done.map_err(|_busy| Unvalidated::Unanswered)?.await;
-    done.map_err(|_panic| Unvalidated::Record(0, "The broker has failed to check it.".to_owned()))
+    let done = done
+        .map_err(|_busy| SchemaValidationError::Unanswered)?
+        .await;
+    done.map_err(|_panic| {
+        SchemaValidationError::Record(0, "The broker has failed to check it.".to_owned())
+    })
 }

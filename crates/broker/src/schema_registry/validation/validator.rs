@@ -1,4 +1,4 @@
-//! The schemas that this broker has got from the registry, and its threads for large batches.
+//! The cache of schemas from the registry, and the threads that validate large batches.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,19 +13,19 @@ use schemas::wire::SchemaId;
 
 use crate::executor::workers::Workers;
 
-/// Of all parsed schemas. Beyond it all are forgotten, and those in use are fetched again.
+/// The size limit of the cache. Above it the cache is cleared, and the schemas in use are fetched again.
 pub(super) const KNOWN_BYTES_MAX: usize = 128 << 20;
 const THREADS_MAX: usize = 2;
-/// One for each connection that waits.
+/// The queue limit. Each waiting connection has at most one job.
 const JOBS_MAX: usize = 65_536;
 
-/// A schema as the registry has told it.
+/// A cached schema.
 #[derive(Debug)]
 pub(super) struct Known {
     pub(super) bundle: Arc<Bundle>,
     /// `None` if another registry has stored what this one does not parse.
     pub(super) schema: Option<Arc<Schema>>,
-    /// Monotonic.
+    /// When the schema was fetched, on the monotonic clock.
     pub(super) asked_at: Duration,
 }
 
@@ -36,7 +36,7 @@ impl Known {
     }
 }
 
-/// Shared. Its lock is held for a lookup only.
+/// The broker's schema validator. Its lock is held only for a lookup.
 #[derive(Debug)]
 pub(crate) struct Validator {
     is_needed: AtomicBool,
@@ -64,12 +64,12 @@ impl Default for Validator {
 }
 
 impl Validator {
-    /// Whether a topic of this broker has ever had validation. Until then a request pays for nothing but this question.
+    /// Whether a topic on this broker has ever had validation. Until then `Produce` pays only for this check.
     pub(crate) fn is_needed(&self) -> bool {
         self.is_needed.load(Ordering::Acquire)
     }
 
-    /// Call it before a partition gets such settings.
+    /// Must be called before a partition gets settings with validation.
     pub(crate) fn on_validating_topic(&self) {
         self.is_needed.store(true, Ordering::Release);
     }

@@ -1,7 +1,8 @@
-//! A leader asks the coordinator before it takes the first records of a transaction (KIP-890).
+//! Before a leader appends the first records of a transaction, it has the coordinator verify the partition (KIP-890).
+//! Kafka: `AddPartitionsToTxnManager`.
 //!
-//! With the second protocol that adds the partitions to the transaction; with the first one the producer has done so,
-//! and it is verified. All partitions of a request are asked about at once.
+//! In transaction protocol v2 (TV2) this adds the partition to the transaction. In v1 the producer has added it, and the
+//! coordinator only confirms that. One request covers all partitions of the producer's request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,24 +21,24 @@ use crate::state::BrokerState;
 
 /// The newest version of `AddPartitionsToTxn`.
 const VERSION: i16 = 5;
-/// How long the coordinator is tried. Longer than it lets a request wait, and than most failovers take.
-const ASK_MAX: Duration = Duration::from_secs(2);
+/// The limit for all attempts: longer than the coordinator lets a request wait, and than most failovers take.
+const VERIFICATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Between two attempts: Kafka's `add.partitions.to.txn.retry.backoff.ms`.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
-/// Why a partition does not get a ticket.
+/// Why a partition gets no [`VerificationGuard`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum VerificationError {
-    /// No coordinator has answered; the producer may try again.
+    /// No coordinator has responded. The producer may retry.
     Unanswered,
     /// The producer has not added the partition to its transaction.
     NotAdded,
-    /// The coordinator's code.
+    /// The coordinator returned this error.
     Refused(ErrorCode),
 }
 
 impl VerificationError {
-    /// The code for a producer that knows `TRANSACTION_ABORTABLE` or not. Each API has its own for "try again".
+    /// The error code for the producer. `try_again` is the retriable code of its API.
     pub(crate) const fn code(self, knows_abortable: bool, try_again: ErrorCode) -> ErrorCode {
         match self {
             Self::Unanswered => try_again,
@@ -48,13 +49,13 @@ impl VerificationError {
     }
 }
 
-/// The partitions of one request whose coordinator has to be asked.
+/// The partitions of one request that the transaction coordinator has to verify.
 #[derive(Debug)]
 pub(crate) struct PendingVerification {
     id: Str,
     producer: ProducerIdAndEpoch,
     protocol: Protocol,
-    questions: Vec<(Arc<Partition>, UnverifiedPartition)>,
+    partitions: Vec<(Arc<Partition>, UnverifiedPartition)>,
 }
 
 impl PendingVerification {
@@ -63,49 +64,44 @@ impl PendingVerification {
             id,
             producer,
             protocol,
-            questions: Vec::new(),
+            partitions: Vec::new(),
         }
     }
 
-    /// The ticket for the partition, unless the coordinator has to be asked about it: then it is among the questions.
+    /// Returns the partition's guard if the coordinator is not needed. Otherwise adds it to those to be verified.
     pub(crate) fn include(&mut self, partition: Arc<Partition>) -> Option<VerificationGuard> {
         if self.protocol == Protocol::First && !partition.settings().verifies_transactions {
             return Some(VerificationGuard::UNCHECKED);
         }
-        let question = partition.question(self.producer);
-        question
-            .map(|it| self.questions.push((partition, it)))
+        let unverified = partition.start_verification(self.producer);
+        unverified
+            .map(|unverified| self.partitions.push((partition, unverified)))
             .err()
     }
 
-    /// The partitions that are asked about, in the order of their verdicts.
-    pub(crate) fn partitions(&self) -> impl Iterator<Item = &Partition> {
-        self.questions.iter().map(|(partition, _)| &**partition)
-    }
-
-    /// Asks the coordinator, wherever it is. Returns a verdict for each question, in their order.
+    /// Calls the coordinator, locally or on another broker. Returns a result for each partition, in their order.
     ///
     /// # Cancel safety
     /// The partitions may have been added. They then get a marker without having records.
-    pub(crate) async fn ask(
+    pub(crate) async fn verify(
         &self,
         state: &BrokerState,
     ) -> Vec<Result<VerificationGuard, VerificationError>> {
-        let asking = async {
+        let attempts = async {
             loop {
-                match self.ask_once(state).await {
+                match self.try_verify(state).await {
                     Some(codes) => return codes,
-                    None => sleep(PAUSE).await,
+                    None => sleep(RETRY_BACKOFF).await,
                 }
             }
         };
-        let mut codes = timeout(ASK_MAX, asking)
+        let mut codes = timeout(VERIFICATION_TIMEOUT, attempts)
             .await
             .unwrap_or_default()
             .into_iter();
-        let verdict = |(_, question): &(_, UnverifiedPartition)| match codes.next() {
+        let result = |(_, unverified): &(_, UnverifiedPartition)| match codes.next() {
             None => Err(VerificationError::Unanswered),
-            Some(ErrorCode::None) => Ok(question.confirmed(self.protocol == Protocol::Second)),
+            Some(ErrorCode::None) => Ok(unverified.confirmed(self.protocol == Protocol::Second)),
             Some(ErrorCode::TransactionAbortable) => Err(VerificationError::NotAdded),
             // Only a coordinator fences a producer for good.
             Some(ErrorCode::ProducerFenced) => {
@@ -113,11 +109,11 @@ impl PendingVerification {
             }
             Some(code) => Err(VerificationError::Refused(code)),
         };
-        self.questions.iter().map(verdict).collect()
+        self.partitions.iter().map(result).collect()
     }
 
-    /// `None` if it is worth asking again.
-    async fn ask_once(&self, state: &BrokerState) -> Option<Vec<ErrorCode>> {
+    /// Returns `None` after a retriable error.
+    async fn try_verify(&self, state: &BrokerState) -> Option<Vec<ErrorCode>> {
         let (coordinator, request) = (self.coordinator(state)?, self.request());
         let response = match coordinator == state.node_id() {
             true => add_batched(state, request, &find_by_id).await,
@@ -149,18 +145,18 @@ impl PendingVerification {
     fn coordinator(&self, state: &BrokerState) -> Option<NodeId> {
         let image = state.image();
         let partition = registration_of(&image, &self.id)?;
-        let is_newest = |(_, question): &(_, UnverifiedPartition)| {
-            question.coordinator_epoch <= partition.leader_epoch
+        let is_newest = |(_, unverified): &(_, UnverifiedPartition)| {
+            unverified.coordinator_epoch <= partition.leader_epoch
         };
         partition
             .leader
-            .filter(|_| self.questions.iter().all(is_newest))
+            .filter(|_| self.partitions.iter().all(is_newest))
     }
 
     fn request(&self) -> AddPartitionsToTxnRequest {
-        let partitions = self.partitions();
-        let topics =
-            partitions.map(|it| topic_by_id(it.topic_id(), it.topic_partition().partition));
+        let topics = self.partitions.iter().map(|(partition, _)| {
+            topic_by_id(partition.topic_id(), partition.topic_partition().partition)
+        });
         let transaction = AddPartitionsToTxnTransaction {
             transactional_id: self.id.clone(),
             producer_id: self.producer.id.0,

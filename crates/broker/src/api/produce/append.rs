@@ -1,0 +1,206 @@
+//! The last stage of `Produce`: appends the batches that have passed the other stages, and builds the response.
+
+use net::server::Reply;
+use protocol::messages::produce::{
+    LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest, ProduceResponse,
+    TopicProduceData, TopicProduceResponse,
+};
+use types::{ErrorCode, TimestampMs};
+
+use super::failure::{self, Failure};
+use super::wait::{self, Unacknowledged};
+use super::{
+    FIRST_VERSION_WITH_ZSTD, ResolvedBatch, ResolvedBatches, resolve_topic, schema_validation,
+    topic_ref,
+};
+use crate::api::Ctx;
+use crate::api::hints::Hints;
+use crate::api::lookup::TopicRef;
+use crate::partition::Appended;
+
+/// The first version whose response can name the current leader (KIP-951).
+const FIRST_VERSION_WITH_HINTS: i16 = 10;
+
+/// `batches` is `None` if no stage has run. The partitions are then resolved here, one at a time.
+pub(super) fn append(
+    ctx: &Ctx<'_>,
+    request: ProduceRequest,
+    batches: Option<ResolvedBatches>,
+) -> Reply {
+    let (image, acks) = (ctx.image(), request.acks);
+    let mut appender = BatchAppender {
+        ctx,
+        acks,
+        now_ms: ctx.state.clock.wall_ms(),
+        hints: Hints::new(&ctx.state.metadata_cache, &image, &ctx.connection.listener),
+        unacknowledged: Vec::new(),
+        has_failed: false,
+    };
+    let mut batches = batches.map(Vec::into_iter);
+    // Consuming the topics lets `collect` reuse their allocation for the responses.
+    let topics = request.topic_data.into_iter().enumerate();
+    let responses = topics.map(|(position, topic)| {
+        let partition_responses = match &mut batches {
+            Some(batches) => appender.append_topic(position, &topic, batches),
+            None => appender.append_topic(position, &topic, resolve_topic(ctx, acks, &topic)),
+        };
+        TopicProduceResponse {
+            name: topic.name,
+            topic_id: topic.topic_id,
+            partition_responses,
+        }
+    });
+    let response = ProduceResponse {
+        responses: responses.collect(),
+        node_endpoints: endpoints(&appender.hints),
+        ..ProduceResponse::default()
+    };
+    if acks == 0 {
+        // The producer expects no response. Closing the connection makes it refresh its metadata.
+        return if appender.has_failed {
+            Reply::Close("acks=0 failed")
+        } else {
+            ctx.respond_nothing()
+        };
+    }
+    let unacknowledged = appender.unacknowledged;
+    if unacknowledged.is_empty() {
+        return ctx.respond(&response);
+    }
+    let needs_all = acks == -1;
+    wait::respond_when_acknowledged(ctx, response, unacknowledged, needs_all, request.timeout_ms)
+}
+
+/// Appends the batches of one request.
+struct BatchAppender<'a> {
+    ctx: &'a Ctx<'a>,
+    acks: i16,
+    now_ms: TimestampMs,
+    hints: Hints<'a>,
+    unacknowledged: Vec<Unacknowledged>,
+    has_failed: bool,
+}
+
+impl BatchAppender<'_> {
+    /// Takes one entry from `batches` for each partition of the topic.
+    fn append_topic(
+        &mut self,
+        topic_position: usize,
+        topic: &TopicProduceData,
+        batches: impl Iterator<Item = Result<ResolvedBatch, ErrorCode>>,
+    ) -> Vec<PartitionProduceResponse> {
+        let topic_ref = topic_ref(self.ctx.version(), &topic.name, topic.topic_id);
+        let mut responses = Vec::with_capacity(topic.partition_data.len());
+        for (data, batch) in topic.partition_data.iter().zip(batches) {
+            let position = (topic_position, responses.len());
+            let appended = batch
+                .map_err(Failure::from)
+                .and_then(|batch| self.append_batch(position, batch));
+            responses.push(match appended {
+                Ok(appended) => success(data.index, &appended),
+                Err(failure) => self.failure(topic_ref, data.index, failure),
+            });
+        }
+        responses
+    }
+
+    fn append_batch(
+        &mut self,
+        position: (usize, usize),
+        batch: ResolvedBatch,
+    ) -> Result<Appended, Failure> {
+        let (partition, records, version) = (batch.partition, batch.records, self.ctx.version());
+        // Validation may have been turned on since the request arrived.
+        if self.ctx.state.validator.is_needed() {
+            schema_validation::confirm(batch.validation, &partition, &records)
+                .map_err(|error| failure::of_schema_validation(&partition, error))?;
+        }
+        let guard = batch.verification.transpose();
+        let guard = guard.map_err(|error| failure::of_verification(error, version))?;
+        let (needs_all, is_zstd_allowed) = (self.acks == -1, version >= FIRST_VERSION_WITH_ZSTD);
+        let appended = match batch.recompressed {
+            Some(validated) => partition.append_validated(guard, validated, needs_all),
+            None => partition.append(guard, &records, needs_all, is_zstd_allowed, self.now_ms),
+        };
+        partition.traffic().on_produce();
+        let appended = appended.map_err(|error| {
+            let failure = failure::of(&partition, error);
+            match failure.code {
+                ErrorCode::NotLeaderOrFollower => {}
+                ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => {
+                    partition.traffic().on_failed_produce(records.len());
+                }
+                _ => partition.traffic().on_failed_produce(0),
+            }
+            failure
+        })?;
+        let is_acknowledged = match self.acks {
+            -1 => appended.is_committed,
+            // In a durable topic the leader has to sync first.
+            1 => appended.is_counted,
+            _ => true,
+        };
+        if !is_acknowledged {
+            self.unacknowledged.push(Unacknowledged {
+                position,
+                partition,
+                appended,
+            });
+        }
+        Ok(appended)
+    }
+
+    fn failure(
+        &mut self,
+        topic: TopicRef<'_>,
+        index: i32,
+        failure: Failure,
+    ) -> PartitionProduceResponse {
+        self.has_failed = true;
+        let is_elsewhere = failure.code == ErrorCode::NotLeaderOrFollower;
+        let mut response = failure.into_response(index, self.ctx.version());
+        if is_elsewhere {
+            name_leader(&mut self.hints, topic, &mut response, self.ctx.version());
+        }
+        response
+    }
+}
+
+/// Adds the current leader to a response, if its version has the field.
+pub(super) fn name_leader(
+    hints: &mut Hints<'_>,
+    topic: TopicRef<'_>,
+    response: &mut PartitionProduceResponse,
+    version: i16,
+) {
+    if version >= FIRST_VERSION_WITH_HINTS
+        && let Some(hint) = hints.leader_of(topic, response.index)
+    {
+        response.current_leader = LeaderIdAndEpoch {
+            leader_id: hint.leader.0,
+            leader_epoch: hint.leader_epoch.0,
+        };
+    }
+}
+
+pub(super) fn endpoints(hints: &Hints<'_>) -> Vec<NodeEndpoint> {
+    let endpoints = hints.endpoints();
+    endpoints
+        .map(|(node, address)| NodeEndpoint {
+            node_id: node.0,
+            host: address.host,
+            port: address.port,
+            rack: address.rack,
+        })
+        .collect()
+}
+
+fn success(index: i32, appended: &Appended) -> PartitionProduceResponse {
+    PartitionProduceResponse {
+        index,
+        base_offset: appended.base_offset,
+        log_append_time_ms: appended.log_append_time,
+        log_start_offset: appended.log_start_offset,
+        ..PartitionProduceResponse::default()
+    }
+}
