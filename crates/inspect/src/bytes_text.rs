@@ -1,6 +1,13 @@
 //! Bytes as hexadecimal, base64 or UTF-8, and the first two back to bytes.
 
-const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD, STANDARD};
+use base64::{Engine as _, alphabet};
+
+/// Decodes text without padding. Like Java's decoder, it ignores the unused bits of the last character.
+const LENIENT_DECODER: GeneralPurpose = GeneralPurpose::new(
+    &alphabet::STANDARD,
+    NO_PAD.with_decode_allow_trailing_bits(true),
+);
 
 /// Two lower-case digits per byte.
 pub fn hex(bytes: &[u8]) -> String {
@@ -23,42 +30,12 @@ pub fn from_hex(text: &str) -> Option<Vec<u8>> {
 
 /// Standard base64 with padding.
 pub fn base64(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for group in bytes.chunks(3) {
-        let byte = |i: usize| u32::from(group.get(i).copied().unwrap_or(0));
-        let bits = byte(0) << 16 | byte(1) << 8 | byte(2);
-        for i in 0..4 {
-            let sextet = (bits >> (18 - 6 * i) & 63) as usize;
-            text.push(if i <= group.len() {
-                ALPHABET[sextet].into()
-            } else {
-                '='
-            });
-        }
-    }
-    text
+    STANDARD.encode(bytes)
 }
 
 /// Reads standard base64, with or without padding. `None` if it is something else.
 pub fn from_base64(text: &str) -> Option<Vec<u8>> {
-    let text = text.trim_end_matches('=').as_bytes();
-    let mut bytes = Vec::with_capacity(text.len() * 3 / 4);
-    for group in text.chunks(4) {
-        let mut bits: u32 = 0;
-        for c in group {
-            let value = ALPHABET.iter().position(|a| a == c)?;
-            bits = bits << 6 | u32::try_from(value).ok()?;
-        }
-        bits <<= 6 * (4 - group.len());
-        let [_, a, b, c] = bits.to_be_bytes();
-        match group.len() {
-            4 => bytes.extend([a, b, c]),
-            3 => bytes.extend([a, b]),
-            2 => bytes.push(a),
-            _ => return None,
-        }
-    }
-    Some(bytes)
+    LENIENT_DECODER.decode(text.trim_end_matches('=')).ok()
 }
 
 /// Valid UTF-8 as text, other bytes as hexadecimal after `0x`.
@@ -88,6 +65,14 @@ mod tests {
         }
         assert_eq!(from_base64("A"), None);
         assert_eq!(from_base64("!!!!"), None);
+    }
+
+    #[test]
+    fn base64_is_decoded_with_any_padding() {
+        for text in ["Zg==", "Zg=", "Zg", "Zg===", "Zh"] {
+            assert_eq!(from_base64(text), Some(b"f".to_vec()), "{text}");
+        }
+        assert_eq!(from_base64("Zg==Zg=="), None);
     }
 
     proptest! {

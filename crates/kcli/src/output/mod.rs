@@ -28,6 +28,7 @@ pub(crate) use page::Page;
 pub(crate) use report::Report;
 pub(crate) use rows::{Fact, Rows, fact};
 pub(crate) use table::{Cell, Column, Table};
+pub(crate) use wrap::padded;
 
 use crate::failure::{Failure, Result};
 

@@ -1,5 +1,7 @@
 //! Fits tables into the terminal's width by wrapping long texts.
 
+use unicode_width::UnicodeWidthStr;
+
 /// The smallest width of a wrapped column.
 const WIDTH_MIN: usize = 8;
 
@@ -51,6 +53,9 @@ pub(super) fn lines(text: &str, width: usize) -> Vec<String> {
         line.push_str(word);
         while length(&line) > width.max(1) {
             let rest = line.split_off(break_of(&line, width.max(1)));
+            if rest.is_empty() {
+                break;
+            }
             lines.push(std::mem::replace(&mut line, rest));
         }
     }
@@ -63,15 +68,21 @@ pub(super) fn longest_word(text: &str) -> usize {
     text.split(' ').map(length).max().unwrap_or(0)
 }
 
+/// The number of terminal columns that a text occupies: two for a CJK character, none for a combining mark.
 pub(super) fn length(text: &str) -> usize {
-    text.chars().count()
+    text.width()
 }
 
-/// Where to break a word that is too long, in bytes.
+/// Appends spaces until the text occupies `width` terminal columns.
+pub(crate) fn padded(text: &str, width: usize) -> String {
+    text.to_owned() + &" ".repeat(width.saturating_sub(length(text)))
+}
+
+/// Where to break a word that is too long, in bytes. The first character stays even if it is wider than the line.
 fn break_of(word: &str, width: usize) -> usize {
-    let end = word
-        .char_indices()
-        .nth(width)
+    let mut characters = word.char_indices().skip(1);
+    let end = characters
+        .find(|(at, character)| length(&word[..at + character.len_utf8()]) > width)
         .map_or(word.len(), |(at, _)| at);
     let head = &word[..end];
     let mark = head.rfind(|c: char| c.is_ascii_punctuation());
@@ -121,5 +132,15 @@ mod tests {
         assert_eq!(lines("ñandúes", 3), ["ñan", "dúe", "s"]);
         assert_eq!(lines("", 3), [""]);
         assert_eq!(lines("a  b", 9), ["a  b"]);
+    }
+
+    #[test]
+    fn text_is_measured_in_terminal_columns() {
+        assert_eq!(length("注文"), 4);
+        assert_eq!(padded("注文", 5), "注文 ");
+        assert_eq!(length("n\u{303}u"), 2);
+        assert_eq!(lines("注文処理中", 5), ["注文", "処理", "中"]);
+        assert_eq!(lines("an\u{303}o", 2), ["an\u{303}", "o"]);
+        assert_eq!(lines("注文", 1), ["注", "文"]);
     }
 }

@@ -44,7 +44,7 @@ fn text(text: &str, width: usize) -> Fact {
 
 /// Names and values are other users' text: none may move the cursor, or pose as a row of its own.
 fn printable(text: &str, width: usize) -> String {
-    format!("{:width$}", crate::output::printable(text, &[]))
+    crate::output::padded(&crate::output::printable(text, &[]), width)
 }
 
 const fn tone(severity: Severity) -> Tone {
