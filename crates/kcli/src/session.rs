@@ -4,8 +4,8 @@ use std::io::IsTerminal as _;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::cmd::dev;
 use crate::context::Context;
+use crate::dev_cluster;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::flags::Global;
@@ -13,7 +13,11 @@ use crate::output::note;
 
 /// Does something with a context, in a runtime of its own.
 pub(crate) fn with_context(global: &Global, work: impl AsyncFnOnce(&Context) -> Result) -> Result {
-    let context = Context::new(global, dev::running_bootstrap(), dev::login_hint)?;
+    let context = Context::new(
+        global,
+        dev_cluster::running_bootstrap(),
+        dev_cluster::login_hint,
+    )?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

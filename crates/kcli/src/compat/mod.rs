@@ -43,8 +43,6 @@ mod topics;
 mod transactions;
 mod zookeeper;
 
-pub(crate) use server::become_server;
-
 use std::ffi::{OsStr, OsString};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;

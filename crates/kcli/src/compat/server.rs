@@ -11,10 +11,10 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::names::KAFKA_VERSION;
 use super::zookeeper::{self, ZooKeeperTranslation};
-use crate::cmd::dev;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{note, print_text};
+use crate::server_binary::{exec, program};
 use crate::text_file::{self, NotUnicode};
 
 /// Words after which the program is no server.
@@ -159,26 +159,6 @@ fn apply(translation: &ZooKeeperTranslation, command: &mut Command) {
     for setting in &translation.overrides {
         command.args(["--override", setting]);
     }
-}
-
-/// Puts the server in the place of this process, so that signals and exit codes are its own.
-pub(crate) fn become_server(words: &[OsString]) -> Result {
-    let mut command = Command::new(program()?);
-    command.args(words);
-    exec(command)
-}
-
-fn exec(mut command: Command) -> Result {
-    let error = command.exec();
-    Err(Failure::failed(error.to_string()).at(&command.get_program().display()))
-}
-
-/// The server's program.
-fn program() -> Result<PathBuf> {
-    dev::server_binary(None).map_err(|failure| Failure {
-        hints: vec!["install the package raudal, or put the program on the PATH".to_owned()],
-        ..failure
-    })
 }
 
 fn in_background(mut command: Command, log_file: &str) -> Result {

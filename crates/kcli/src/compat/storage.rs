@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 use types::Uuid;
 
-use super::{options, server};
+use super::options;
 use crate::failure::{Failure, Result};
 use crate::output::{note, print_text};
+use crate::server_binary;
 
 /// Format the log directories of a node.
 #[derive(Debug, Parser)]
@@ -74,7 +75,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse_plain(words)?;
     let (verb, instead) = match options.command {
         Command::RandomUuid => return print_text(&format!("{}\n", random())),
-        Command::Format(format) => return server::become_server(&format.into_words()),
+        Command::Format(format) => return server_binary::become_server(&format.into_words()),
         Command::Info(_) => (
             "info",
             "`raudal check-config FILE` validates a node's configuration",

@@ -12,7 +12,7 @@ use client::Address;
 pub(crate) use command::{ask_person, run};
 pub(crate) use zones::NodeLocation;
 
-use crate::cmd::dev;
+use crate::dev_cluster;
 use crate::failure::{Failure, Result};
 
 /// The default name of the service.
@@ -22,7 +22,7 @@ pub(crate) const SERVICE: &str = "raudal";
 #[derive(Debug, Clone, Args)]
 pub(crate) struct MachineArgs {
     #[command(flatten)]
-    pub(crate) place: dev::Place,
+    pub(crate) place: dev_cluster::Place,
     /// The SSH host, in which {id} and {host} are substituted [default: the broker's advertised host]
     #[arg(long, value_name = "[USER@]HOST")]
     pub(crate) host: Option<String>,
@@ -196,7 +196,7 @@ mod tests {
 
     pub(super) fn gcloud_args(zone: Option<&str>) -> MachineArgs {
         MachineArgs {
-            place: dev::Place::default(),
+            place: dev_cluster::Place::default(),
             host: None,
             instance: Some("raudal-{id}".to_owned()),
             zone: zone.map(str::to_owned),

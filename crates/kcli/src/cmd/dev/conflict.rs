@@ -6,10 +6,11 @@ use config::Properties;
 use lab::cluster::SavedCluster;
 
 use super::options::ClusterOptions;
-use super::place::Place;
-use super::{binary, secure};
+use super::secure;
+use crate::dev_cluster::Place;
 use crate::failure::{Failure, Result};
 use crate::machines::words::shown;
+use crate::server_binary;
 
 /// Keys that identify a node, locate its data or set the addresses that the state file records.
 const FIXED_KEYS: [&str; 13] = [
@@ -151,7 +152,9 @@ fn with_remedies(
     };
     let start = |dir: Option<&Path>, options: &ClusterOptions| {
         let mut arguments = options.arguments();
-        if cluster.binary.is_file() && binary::find(None).ok().as_ref() != Some(&cluster.binary) {
+        if cluster.binary.is_file()
+            && server_binary::find(None).ok().as_ref() != Some(&cluster.binary)
+        {
             arguments.extend(["--raudal".to_owned(), cluster.binary.display().to_string()]);
         }
         command("start", dir, arguments)

@@ -6,8 +6,8 @@ use client::{Admin, Client};
 use lab::cluster::{HOST, Life, SavedCluster};
 use tokio::time::Instant;
 
-use super::secure;
 use crate::context::Context;
+use crate::dev_cluster;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 
@@ -55,7 +55,7 @@ async fn missing(cluster: &SavedCluster, port: u16, context: &Context) -> Result
     settings.client.api_timeout = LOOK_MAX;
     settings.client.request_timeout = LOOK_MAX;
     settings.client.connect_timeout = LOOK_MAX;
-    let security = secure::security_of(cluster)?.unwrap_or_default();
+    let security = dev_cluster::security_of(cluster)?.unwrap_or_default();
     let admin = Admin::new(Client::connect_with(settings.client, &security).await?);
     let brokers = cluster.nodes.iter().filter(|node| node.role.is_broker());
     let brokers: Vec<i32> = brokers.map(|node| node.id).collect();

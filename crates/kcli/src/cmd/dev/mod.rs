@@ -2,13 +2,11 @@
 //!
 //! The cluster itself is [`lab::cluster::SavedCluster`]; here are its options, and what is printed about it.
 
-mod binary;
 mod conflict;
 mod failures;
 mod health;
 mod layout;
 mod options;
-mod place;
 mod reconfigure;
 mod secure;
 mod show;
@@ -20,9 +18,7 @@ use clap::Subcommand;
 use crate::context::Context;
 use crate::failure::Result;
 
-pub(crate) use binary::find as server_binary;
-pub(crate) use place::{Place, running_bootstrap};
-pub(crate) use secure::{login_for, login_hint};
+pub(crate) use crate::dev_cluster::{Place, login_for};
 
 /// Verbs on it.
 #[derive(Debug, Subcommand)]

@@ -6,8 +6,8 @@ use std::path::Path;
 use lab::cluster::{Life, Node, SavedCluster};
 use serde_json::json;
 
-use super::place::Place;
 use crate::context::Context;
+use crate::dev_cluster::Place;
 use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::output::{Cell, Page, Report, Rows, Tone, fact};

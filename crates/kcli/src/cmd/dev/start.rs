@@ -7,11 +7,12 @@ use lab::cluster::{Life, SavedCluster};
 
 use super::layout::replicas;
 use super::options::ClusterOptions;
-use super::place::{Place, dir_of};
 use super::reconfigure::ClusterReconfiguration;
-use super::{binary, conflict, health, secure, show};
+use super::{conflict, health, secure, show};
 use crate::context::Context;
+use crate::dev_cluster::{Place, dir_of};
 use crate::failure::Result;
+use crate::server_binary;
 
 /// Start a cluster on this machine or its stopped nodes, or change its options.
 #[derive(Debug, Args)]
@@ -46,7 +47,7 @@ impl Start {
     /// Starts the nodes of an existing cluster that are down, or restarts all of them if the options change.
     async fn update(&self, mut cluster: SavedCluster, context: &Context) -> Result<SavedCluster> {
         if self.raudal.is_some() {
-            cluster.binary = binary::find(self.raudal.as_deref())?;
+            cluster.binary = server_binary::find(self.raudal.as_deref())?;
         }
         conflict::check(&cluster, &self.options, &self.place)?;
         let reconfiguration = ClusterReconfiguration::plan(&cluster, &self.options, context)?;
@@ -68,7 +69,7 @@ impl Start {
 
     async fn create(&self, dir: PathBuf, context: &Context) -> Result<SavedCluster> {
         let nodes = self.options.nodes(&dir)?;
-        let binary = binary::find(self.raudal.as_deref())?;
+        let binary = server_binary::find(self.raudal.as_deref())?;
         SavedCluster::check_ports(&nodes)?;
         let mut homes = nodes.iter().map(|node| node.home().try_exists());
         let has_earlier_files = homes.any(|exists| exists.unwrap_or(true));

@@ -6,9 +6,9 @@ use clap::Args;
 use lab::cluster::{Error, Life};
 use rustix::process::Signal;
 
-use super::place::Place;
 use super::{health, show};
 use crate::context::Context;
+use crate::dev_cluster::Place;
 use crate::failure::Result;
 
 /// How long a node may take to stop without `--timeout`.

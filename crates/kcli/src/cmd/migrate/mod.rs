@@ -11,7 +11,7 @@ use clap::{Args, Subcommand};
 
 use crate::context::Context;
 use crate::failure::Result;
-use crate::{compat, when};
+use crate::{server_binary, when};
 
 /// Verbs of a migration.
 #[derive(Debug, Subcommand)]
@@ -131,5 +131,5 @@ async fn show_plan(origin: &Origin, leaves_open: bool, context: &Context) -> Res
 fn adopt(config: &Path, options: &[&str]) -> Result {
     let mut words: Vec<OsString> = vec!["adopt".into(), "--config".into(), config.into()];
     words.extend(options.iter().map(OsString::from));
-    compat::become_server(&words)
+    server_binary::become_server(&words)
 }

@@ -60,7 +60,7 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
         command: roll.upgrade.clone(),
         copies: roll.copies.clone(),
         binary: match &roll.raudal {
-            Some(path) => Some(dev::server_binary(Some(path))?),
+            Some(path) => Some(crate::server_binary::find(Some(path))?),
             None => None,
         },
     };

@@ -1,11 +1,14 @@
-//! The folder of a dev cluster, and the cluster in it.
+//! Finds the cluster of `kcli dev` in its directory, with its addresses and its administrator's credentials.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
-use lab::cluster::{Life, SavedCluster};
+use client::{Address, Security, SettingError};
+use config::Properties;
+use lab::cluster::{HOST, Life, SavedCluster};
 
 use crate::failure::{Failure, Result};
+use crate::text_file::{self, NotUnicode};
 
 /// Where the cluster's files are.
 #[derive(Debug, Clone, Default, Args)]
@@ -28,7 +31,7 @@ impl Place {
     ///
     /// # Errors
     /// There is none.
-    pub(super) fn find(&self) -> Result<SavedCluster> {
+    pub(crate) fn find(&self) -> Result<SavedCluster> {
         let dir = dir_of(self)?;
         SavedCluster::load(&dir)?.ok_or_else(|| {
             Failure::failed(format!("there is no dev cluster in {}", dir.display()))
@@ -48,7 +51,7 @@ pub(crate) fn running_bootstrap() -> Option<String> {
 }
 
 /// The absolute path of the cluster's folder.
-pub(super) fn dir_of(place: &Place) -> Result<PathBuf> {
+pub(crate) fn dir_of(place: &Place) -> Result<PathBuf> {
     let dir = match &place.dir {
         Some(dir) => dir.clone(),
         None => default_dir(),
@@ -70,6 +73,57 @@ fn default_dir() -> PathBuf {
     state
         .unwrap_or_else(|| ".local/state".into())
         .join("raudal/dev")
+}
+
+/// How clients of this cluster log in as its administrator; `None` if it asks for no login.
+pub(crate) fn security_of(cluster: &SavedCluster) -> Result<Option<Security>> {
+    cluster.admin.as_deref().map(read).transpose()
+}
+
+/// The administrator's login, if these are addresses of the cluster in that place, and it is up: another cluster may have
+/// taken its ports.
+pub(crate) fn login_for(place: &Place, bootstrap: &[Address]) -> Result<Option<Security>> {
+    let is_up = |cluster: &SavedCluster| cluster.nodes.iter().any(|node| node.life() == Life::Up);
+    match place.load()? {
+        Some(cluster) if is_at(&cluster, bootstrap) && is_up(&cluster) => security_of(&cluster),
+        _ => Ok(None),
+    }
+}
+
+/// What to say to those who reached the cluster in the usual place without a login.
+pub(crate) fn login_hint(bootstrap: &[Address]) -> Option<String> {
+    let cluster = Place::default().load().ok()??;
+    let admin: PathBuf = cluster
+        .admin
+        .clone()
+        .filter(|_| is_at(&cluster, bootstrap))?;
+    Some(format!(
+        "the cluster of `kcli dev start --secure` requires authentication: export \
+         KCLI_COMMAND_CONFIG={}",
+        admin.display()
+    ))
+}
+
+fn is_at(cluster: &SavedCluster, bootstrap: &[Address]) -> bool {
+    let ports: Vec<u16> = cluster.nodes.iter().filter_map(|node| node.port).collect();
+    let is_own =
+        |it: &Address| (it.host == HOST || it.host == "localhost") && ports.contains(&it.port);
+    !bootstrap.is_empty() && bootstrap.iter().all(is_own)
+}
+
+/// The keys for connections in a client's properties file.
+fn read(path: &Path) -> Result<Security> {
+    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::failed)?;
+    let properties = Properties::parse(&text)
+        .map_err(|error| Failure::failed(format!("{}: {error}", path.display())))?;
+    let mut security = Security::default();
+    for (key, value) in properties.iter() {
+        match security.set(key, value) {
+            Ok(()) | Err(SettingError::UnknownKey(_)) => {}
+            Err(error) => return Err(Failure::from(error).at(&path.display())),
+        }
+    }
+    Ok(security)
 }
 
 #[cfg(test)]

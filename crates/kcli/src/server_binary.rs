@@ -1,6 +1,9 @@
-//! Finds the server's binary.
+//! Finds and runs the server's binary.
 
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use crate::failure::{Failure, Result};
 
@@ -42,6 +45,26 @@ fn remedy(kcli: Option<&Path>) -> &'static str {
              `kcli`"
         }
     }
+}
+
+/// Puts the server in the place of this process, so that signals and exit codes are its own.
+pub(crate) fn become_server(words: &[OsString]) -> Result {
+    let mut command = Command::new(program()?);
+    command.args(words);
+    exec(command)
+}
+
+pub(crate) fn exec(mut command: Command) -> Result {
+    let error = command.exec();
+    Err(Failure::failed(error.to_string()).at(&command.get_program().display()))
+}
+
+/// The server's program.
+pub(crate) fn program() -> Result<PathBuf> {
+    find(None).map_err(|failure| Failure {
+        hints: vec!["install the package raudal, or put the program on the PATH".to_owned()],
+        ..failure
+    })
 }
 
 #[cfg(test)]
