@@ -86,7 +86,7 @@ impl Auditor for Replicas {
                 .map_err(|_busy| Refusal::Busy)
         });
         Box::pin(async move {
-            let stopped = |_panicked| Refusal::Unreadable("the reader has ended".to_owned());
+            let stopped = |_panicked| Refusal::Unreadable("the log reader panicked".to_owned());
             reading?.await.map_err(stopped)?
         })
     }
@@ -177,7 +177,7 @@ fn summaries(
             BatchHeader::parse(rest).map_err(|error| Refusal::Unreadable(error.to_string()))?;
         let size = header.size_in_bytes();
         let Some((batch, behind)) = rest.split_at_checked(size) else {
-            let message = format!("the batch at {} is cut short", header.base_offset);
+            let message = format!("the batch at {} is truncated", header.base_offset);
             return Err(Refusal::Unreadable(message));
         };
         if header.base_offset >= end_offset {

@@ -116,25 +116,25 @@ async fn create(state: &BrokerState, request: ForwardRequest) {
     let timeout = state.config.sockets.request_timeout;
     let body = match state.controllers.forward(request, timeout).await {
         Ok(forwarded) => forwarded.body,
-        Err(error) => return warn!(%error, "topics cannot be created on first use"),
+        Err(error) => return warn!(%error, "cannot auto-create topics"),
     };
     match frame::decode_body::<CreateTopicsResponse>(body, VERSION) {
         Ok(response) => tell(&response),
-        Err(error) => warn!(%error, "topics cannot be created on first use"),
+        Err(error) => warn!(%error, "cannot auto-create topics"),
     }
 }
 
 fn tell(response: &CreateTopicsResponse) {
     for topic in &response.topics {
         match ErrorCode::from_wire(topic.error_code) {
-            Some(ErrorCode::None) => info!(topic = %topic.name, "topic created on first use"),
+            Some(ErrorCode::None) => info!(topic = %topic.name, "auto-created topic"),
             // Another broker or client was faster.
             Some(ErrorCode::TopicAlreadyExists) => {}
             _ => warn!(
                 topic = %topic.name,
                 error_code = topic.error_code,
                 reason = topic.error_message.as_deref().unwrap_or_default(),
-                "topic cannot be created on first use"
+                "cannot auto-create topic"
             ),
         }
     }

@@ -202,7 +202,7 @@ impl Broker {
             Ok(())
         });
         let measuring = lag::keep_history(Arc::clone(&self.state), self.stop_tasks.clone());
-        self.spawn("lag of groups", async move {
+        self.spawn("consumer lag", async move {
             measuring.await;
             Ok(())
         });
@@ -219,7 +219,7 @@ impl Broker {
         let directories = replica::assign_directories(Arc::clone(&state), stop.clone());
         self.spawn("directory assignment", directories);
         let telling = replica::tell_logs(Arc::clone(&state), stop.clone());
-        self.spawn("telling of logs", telling);
+        self.spawn("log reporting", telling);
         let config = TransportConfig::bulk();
         let (preface, connections) = InterBroker::pair(Arc::clone(&self.state));
         let (listener, incoming, others) = rpc::replication::listen(&config, connections);
@@ -244,7 +244,7 @@ impl Broker {
                 stopped,
             );
             if let Some(Err(error)) = until_stopped(&stop, serving).await {
-                warn!(%error, "other brokers are not served any more");
+                warn!(%error, "stopped serving inter-broker connections");
             }
             Ok(())
         });
@@ -348,7 +348,7 @@ impl Broker {
                 .await
                 .is_err()
             {
-                warn!("stopping although the controller has not taken everything over");
+                warn!("controlled shutdown timed out; stopping anyway");
             }
         }
         self.stage.send_replace(Stage::ClosingLogs);
@@ -364,7 +364,7 @@ impl Broker {
         let close = move || close(&state, background.as_ref());
         let (closed, ()) = tokio::join!(run_blocking(close), self.state.events.stop());
         if let Err(error) = closed {
-            warn!(%error, "logs are not closed cleanly");
+            warn!(%error, "cannot close the logs cleanly");
         }
     }
 }
@@ -398,7 +398,7 @@ fn close(state: &BrokerState, background: Option<&Background>) {
         .close(state.broker_epoch().0, &high_watermark)
     {
         Ok(()) => info!("logs are closed"),
-        Err(error) => warn!(%error, "logs are not closed cleanly"),
+        Err(error) => warn!(%error, "cannot close the logs cleanly"),
     }
 }
 

@@ -21,10 +21,13 @@ pub(crate) fn truncated(
 ) -> Event {
     let (what, severity) = match were_committed {
         true => (
-            "records below the high watermark are cut off",
+            "records below the high watermark were truncated",
             Severity::Error,
         ),
-        false => ("the log is cut to its leader's", Severity::Warning),
+        false => (
+            "the log was truncated to match the leader",
+            Severity::Warning,
+        ),
     };
     let details = json!({ "before": from, "after": to, "isBelowHighWatermark": were_committed });
     of_partition(
@@ -76,7 +79,7 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
     }
     for (partition, recovery) in report.opened.iter().filter(|(_, it)| it.cut_bytes > 0) {
         let message = format!(
-            "{} bytes of unfinished records were cut off",
+            "{} bytes of incomplete records were truncated",
             recovery.cut_bytes
         );
         let details = json!({ "cutBytes": recovery.cut_bytes, "after": recovery.cut_at_offset });
@@ -85,7 +88,7 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
     let displaced = report.displaced.iter();
     events.extend(displaced.filter_map(|(name, offsets)| set_aside(broker, name, offsets)));
     for (partition, _error) in &report.failed {
-        let message = format!("the log cannot be opened on broker {broker}, whose log says why");
+        let message = format!("the log cannot be opened on broker {broker}; see its server log");
         events.push(of_partition(
             Code::LogOffline,
             partition,
@@ -98,8 +101,8 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
 
 pub(crate) fn disk(broker: NodeId, is_full: bool) -> Event {
     let (code, what) = match is_full {
-        true => (Code::DiskFull, "has no room left on its disk"),
-        false => (Code::DiskUsable, "has room on its disk again"),
+        true => (Code::DiskFull, "has run out of disk space"),
+        false => (Code::DiskUsable, "has free disk space again"),
     };
     let message = format!("broker {broker} {what}");
     Event::new(

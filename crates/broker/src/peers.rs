@@ -73,7 +73,7 @@ impl Peers {
         });
         async move {
             let body = call?.await.inspect_err(|failure| {
-                debug!(%node, api = %R::KEY, %failure, "a broker does not answer");
+                debug!(%node, api = %R::KEY, %failure, "a broker is not responding");
             });
             frame::decode_body(body.ok()?, version).ok()
         }

@@ -32,17 +32,18 @@ pub enum Stage {
 impl fmt::Display for Stage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
-            Self::Registering => "waiting until the controllers let this broker in",
+            Self::Registering => "waiting to register with the controllers",
             Self::ReadingMetadata => "reading the cluster's metadata",
             Self::OpeningLogs { done, found } => {
                 return write!(f, "recovering logs: {done} of {found}");
             }
-            Self::Fenced => "waiting until the controllers let this broker serve",
+            Self::Fenced => "waiting for the controllers to unfence this broker",
             Self::NoRoom => {
-                "taking no records: no room left on the disk; delete topics, lower their retention, or enlarge the disk"
+                "not accepting records: no room left on the disk; delete topics, lower their \
+                 retention, or enlarge the disk"
             }
             Self::Serving => "serving clients",
-            Self::HandingOver => "handing its partitions over to other brokers",
+            Self::HandingOver => "controlled shutdown: moving leadership to other brokers",
             Self::ClosingLogs => "closing its logs",
         };
         f.write_str(text)

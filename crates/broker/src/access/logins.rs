@@ -194,7 +194,9 @@ impl Accounts for Users {
     fn bearer(&self, token: &str) -> Result<Identity, Refused> {
         match &self.issuer {
             Some(issuer) => issuer.provider.check(token, self.state.clock.wall_ms()),
-            None => Err(Refused::Token("there is no identity provider".to_owned())),
+            None => Err(Refused::Token(
+                "no OIDC identity provider is configured".to_owned(),
+            )),
         }
     }
 }

@@ -24,7 +24,8 @@ use crate::executor::workers::run_blocking;
 
 /// The operation of `IncrementalAlterConfigs` that removes a key.
 pub(super) const DELETE: i8 = 1;
-pub(super) const LOG_LEVELS_ARE_FIXED: &str = "Log levels are chosen at start, by RUST_LOG";
+pub(super) const LOG_LEVELS_ARE_FIXED: &str =
+    "Log levels cannot be changed at runtime; set RUST_LOG and restart the node";
 
 /// Hands an `IncrementalAlterConfigs` on.
 pub(crate) fn handle_incremental(
@@ -136,7 +137,7 @@ where
     }
     let version = ctx.version();
     let Ok(body) = encode_body(&request, version) else {
-        return Reply::Close("request cannot be encoded again");
+        return Reply::Close("request cannot be re-encoded");
     };
     let mut forward = on_behalf(ctx, R::KEY, version, body);
     hand_on_later::<R>(ctx, async move {

@@ -97,7 +97,7 @@ where
     F: Future<Output = Result<A, Refused>> + Send + 'static,
 {
     if body.len() > QUESTION_BYTES_MAX {
-        let message = format!("a question has {QUESTION_BYTES_MAX} bytes at most");
+        let message = format!("the request is larger than {QUESTION_BYTES_MAX} bytes");
         return Err(Refused::new(ErrorCode::InvalidRequest, message));
     }
     let question = serde_json::from_slice(body)
@@ -108,7 +108,7 @@ where
             .map_err(|error| Refused::new(ErrorCode::UnknownServerError, error.to_string()))?;
         if json.len() > ANSWER_BYTES_MAX {
             let message =
-                format!("the answer has more than {ANSWER_BYTES_MAX} bytes: ask for less");
+                format!("the response is larger than {ANSWER_BYTES_MAX} bytes; request less data");
             return Err(Refused::new(ErrorCode::MessageTooLarge, message));
         }
         Ok(json.into())

@@ -88,7 +88,7 @@ fn answer(outcome: Result<(), Refusal>) -> PushTelemetryResponse {
 }
 
 fn code(refusal: Refusal) -> i16 {
-    debug!(%refusal, "client metrics are refused");
+    debug!(%refusal, "rejected client metrics");
     let code = match refusal {
         // Clients come again after an interval.
         Refusal::TooEarly | Refusal::Crowded => ErrorCode::ThrottlingQuotaExceeded,

@@ -250,7 +250,7 @@ impl Responder {
             Ok(segments) => {
                 if segments.left_out() > 0 {
                     let left_out = segments.left_out();
-                    warn!(api = %key, left_out, "a response is longer than clients read");
+                    warn!(api = %key, left_out, "response exceeds the size that clients can read");
                 }
                 Some(segments)
             }

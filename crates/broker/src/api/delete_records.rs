@@ -81,7 +81,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteRecordsRequest) -> Reply {
             Ok(persisting) => match timeout(time.max(OWN_DISK_MIN), persisting).await {
                 Ok(Ok(Ok(()))) => Ok(()),
                 Ok(Ok(Err(error))) => {
-                    warn!(%error, "log start offsets cannot be written down");
+                    warn!(%error, "cannot checkpoint the log start offsets");
                     Err(ErrorCode::KafkaStorageError)
                 }
                 Ok(Err(_stopping)) => Err(ErrorCode::KafkaStorageError),

@@ -210,7 +210,7 @@ fn message(code: ErrorCode) -> Str {
         ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",
         ErrorCode::GroupAuthorizationFailed => "Group authorization failed.",
         ErrorCode::TransactionalIdAuthorizationFailed => "Transactional Id authorization failed.",
-        _ => "The key type is not one that this version has.",
+        _ => "This version does not support the coordinator key type.",
     })
 }
 

@@ -39,7 +39,7 @@ pub(super) async fn ask(state: &BrokerState, request: ForwardRequest) -> Option<
             // A client that is told early sees what a client of another broker would see.
             let offset = forwarded.metadata_offset;
             if !state.metadata_cache.wait_for(offset, CATCH_UP_MAX).await {
-                debug!(offset, "answered before the image was there");
+                debug!(offset, "responding before the metadata image has caught up");
             }
             Some(forwarded.body)
         }

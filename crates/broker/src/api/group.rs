@@ -76,7 +76,7 @@ fn respond_to<M: Message>(
     match asked {
         Asked::Now(answer) => match finish(answer) {
             Some(response) => ctx.respond(&response),
-            None => Reply::Close("a group gave another's answer"),
+            None => Reply::Close("the group coordinator returned a response of the wrong type"),
         },
         asked @ Asked::Later { .. } => {
             let responder = ctx.responder();

@@ -34,7 +34,7 @@ fn transactional(ctx: &Ctx<'_>, id: &str, request: &InitProducerIdRequest) -> Re
         if !are_served(ctx) && is_news("transactions", TRANSACTIONS_NEED) {
             warn!(
                 reason = TRANSACTIONS_NEED,
-                "a transactional producer is refused"
+                "rejected a transactional producer"
             );
         }
         return ctx.respond(&failed(code));
@@ -73,7 +73,7 @@ fn idempotent(ctx: &Ctx<'_>) -> Reply {
                 return granted(ProducerIdAndEpoch::new(id.0, 0));
             }
             if let Err(error) = state.reserve_producer_ids().await {
-                warn!(%error, "no block of producer ids");
+                warn!(%error, "cannot allocate a block of producer ids");
                 return failed(ErrorCode::CoordinatorLoadInProgress);
             }
         }

@@ -111,7 +111,7 @@ fn search(ctx: &Ctx<'_>, mut response: ListOffsetsResponse, searches: Vec<Search
         answers.collect::<Vec<_>>()
     });
     let Ok(found) = found else {
-        return Reply::Close("too much waits for the disk");
+        return Reply::Close("too many disk reads are queued");
     };
     let responder = ctx.responder();
     Reply::Later(Box::pin(async move {

@@ -79,7 +79,7 @@ macro_rules! apis {
             match ctx.header.api_key {
                 $(ApiKey::$key => call(ctx, body, $handle),)*
                 $(ApiKey::$raw_key => $handle_raw(ctx, body.rest()),)*
-                _ => Reply::Close("api is not served"),
+                _ => Reply::Close("unsupported API"),
             }
         }
     };

@@ -38,7 +38,7 @@ where
         return ctx.respond(&response);
     }
     let Ok(body) = frame::encode_body(request, version) else {
-        return Reply::Close("request cannot be encoded again");
+        return Reply::Close("request cannot be re-encoded");
     };
     let forward = on_behalf(ctx, R::KEY, version, body);
     hand_on_later::<R>(ctx, async { Some((forward, refused)) })

@@ -94,7 +94,7 @@ impl Shared {
     fn adjust(shared: &Arc<Self>, wanted: usize) {
         for _ in shared.threads.count()..wanted.min(THREADS_MAX) {
             if let Err(error) = Self::start_thread(shared) {
-                warn!(%error, "no thread for compaction");
+                warn!(%error, "cannot start a log cleaner thread");
                 return;
             }
         }
@@ -165,13 +165,13 @@ fn clean(shared: &Shared, config: &CleanerConfig, dirty: &Dirty) -> bool {
         // Another thread is compacting it, or has just done so.
         Ok(None) => false,
         Err(Stopped::Asked | Stopped::Changed) => {
-            debug!(%partition, "compaction broken off");
+            debug!(%partition, "compaction aborted");
             false
         }
         Err(Stopped::Storage(error)) => {
             // `storage` has reported a log that cannot be compacted at all.
             if error.is_disk_full() {
-                warn!(%partition, %error, "no room to compact in; tried again later");
+                warn!(%partition, %error, "not enough disk space for compaction; retrying later");
             } else {
                 debug!(%partition, %error, "not compacted");
             }

@@ -103,7 +103,7 @@ impl Pool {
     fn work(self: &Arc<Self>) {
         while let Some((work, needs_help)) = self.queue.next() {
             if needs_help && let Err(error) = self.start_thread() {
-                warn!(%error, "cannot start another thread that syncs");
+                warn!(%error, "cannot start another log flusher thread");
             }
             match work {
                 Work::Sync(key) => self.sync(key),
@@ -135,7 +135,7 @@ impl Pool {
                 let partitions = begun.iter().map(|(_, it)| it);
                 failed.extend(partitions.filter(may_pass).map(|it| it.key()));
                 if !failed.is_empty() {
-                    warn!(%error, "log start offsets cannot be written down, will be tried again");
+                    warn!(%error, "cannot checkpoint the log start offsets; retrying");
                 }
             }
         }

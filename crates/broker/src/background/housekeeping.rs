@@ -177,7 +177,7 @@ fn on_offline(state: &Arc<BrokerState>, pulse: &Pulse, failed: &[DirStatus]) {
     // that lock does not hold up the housekeeping of the other disks.
     let thread = std::thread::Builder::new().name("offline".to_owned());
     if let Err(error) = thread.spawn(stop) {
-        error!(%error, "replicas on the failed disk are not stopped");
+        error!(%error, "cannot stop the replicas on the failed disk");
     }
 }
 

@@ -63,15 +63,13 @@ impl Subscriptions {
         if let Some((first, _)) = all().nth(SUBSCRIPTIONS_MAX) {
             warn!(
                 first,
-                "subscriptions to client metrics beyond the limit are ignored"
+                "ignoring client metrics subscriptions beyond the limit"
             );
         }
         let valid = all().take(SUBSCRIPTIONS_MAX).filter_map(|(name, configs)| {
             let read = Subscription::read(&|key| configs.get(key));
-            read.inspect_err(
-                |error| warn!(name, %error, "a subscription to client metrics is ignored"),
-            )
-            .ok()
+            read.inspect_err(|error| warn!(name, %error, "ignoring a client metrics subscription"))
+                .ok()
         });
         self.clients.set_subscriptions(valid.collect());
     }

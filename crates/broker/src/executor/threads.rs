@@ -140,7 +140,7 @@ impl StopSignal {
 pub(crate) fn join(threads: Vec<JoinHandle<()>>, log_dirs: &LogDirs) {
     let has_failed_disk = || log_dirs.status().iter().any(|dir| dir.offline.is_some());
     if !join_unless(threads, END_MAX, has_failed_disk) {
-        warn!("threads that wait for a failed disk are left behind");
+        warn!("abandoning threads that are blocked on a failed disk");
     }
 }
 
@@ -159,7 +159,7 @@ fn join_unless(
         drop(ending);
     };
     if let Err(error) = Builder::new().name("join".to_owned()).spawn(join_all) {
-        warn!(%error, "the end of other threads is not waited for");
+        warn!(%error, "not waiting for the remaining threads to exit");
     }
     while ended.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
         if gives_up() {

@@ -172,7 +172,7 @@ impl Queue {
     fn work(&self) {
         while let Some(job) = self.next() {
             if job.is_wanted() && catch_unwind(AssertUnwindSafe(|| job.run())).is_err() {
-                error!("a job of a worker thread panicked; its request is given up");
+                error!("a job of a worker thread panicked; dropping its request");
             }
         }
     }
@@ -201,7 +201,7 @@ pub(crate) async fn run_blocking<T: Send + 'static>(
     job: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, BrokerError> {
     let joined = tokio::task::spawn_blocking(job).await;
-    joined.map_err(|error| BrokerError::Metadata(format!("cannot act on metadata: {error}")))
+    joined.map_err(|error| BrokerError::Metadata(format!("cannot apply metadata: {error}")))
 }
 
 #[cfg(test)]

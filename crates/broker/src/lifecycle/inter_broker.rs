@@ -92,8 +92,8 @@ impl PrefaceHandler for InterBroker {
                 warn!(
                     %peer,
                     principal = ?principal.as_str(),
-                    "a caller is refused: it speaks as brokers and auditors do, and is neither in super.users nor may do \
-                     ClusterAction on the cluster"
+                    "rejected a caller of the inter-broker protocol: its principal is not in \
+                     super.users and has no ClusterAction permission on the cluster"
                 );
             }
             // It takes some seconds at most until the caller has read that, and the connection counts until then.

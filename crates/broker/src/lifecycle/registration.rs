@@ -81,7 +81,8 @@ pub(crate) async fn register(
             match timeout(TELL_INTERVAL, &mut asking).await {
                 Ok(answer) => break answer,
                 Err(_) => info!(
-                    "waiting for an active controller; it takes a majority of them that reach each other"
+                    "waiting for an active controller; a majority of the voters must be up \
+                     and reach each other"
                 ),
             }
         };

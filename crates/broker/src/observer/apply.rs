@@ -168,7 +168,7 @@ impl BrokerState {
                 self.tell_coordinators(&partition);
             }
             Err(error) => {
-                error!(partition = %partition.topic_partition(), %error, "cannot take up the partition");
+                error!(partition = %partition.topic_partition(), %error, "cannot start the partition's replica");
             }
         }
     }
@@ -194,8 +194,9 @@ impl BrokerState {
         {
             error!(
                 partition = %topic_partition,
-                "its folder is gone with its records, so this replica waits for another one to lead; if none does, put \
-                 the folder back, or stop this broker and let `kcli partition elect-unclean` choose another one"
+                "the partition directory is gone with its records, so this replica waits for \
+                 another one to lead; if none does, restore the directory, or stop this \
+                 broker and elect another replica with `kcli partition elect-unclean`"
             );
             self.failed_partitions.add((topic.id(), index));
             return None;

@@ -33,8 +33,8 @@ impl BrokerState {
             Some(known) if known.epoch == own => return Ok(()),
             Some(known) if known.is_of_backup() => (
                 ErrorCode::StaleBrokerEpoch,
-                "the metadata were restored from a backup, which knows less than this process; it ends, and takes its \
-                 place again when it is started"
+                "the metadata were restored from a backup that is older than this broker's \
+                 state; the broker stops, and rejoins the cluster when it is restarted"
                     .to_owned(),
             ),
             Some(known) => (
@@ -47,7 +47,7 @@ impl BrokerState {
             ),
             None => (
                 ErrorCode::BrokerIdNotRegistered,
-                "the cluster has forgotten this broker".to_owned(),
+                "this broker was unregistered from the cluster".to_owned(),
             ),
         };
         Err(BrokerError::Register(rpc::Error::Rejected {

@@ -59,7 +59,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     });
     for (partition, recovery) in &report.opened {
         if recovery.cut_bytes > 0 {
-            warn!(%partition, ?recovery, event = %Code::LogRepaired, "unfinished records at the end of the log were cut off");
+            warn!(%partition, ?recovery, event = %Code::LogRepaired, "truncated incomplete records at the end of the log");
         }
     }
     for (partition, error) in &report.failed {
@@ -71,7 +71,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     }
     let recovered = (!matches!(restart, Restart::Clean { .. })).then_some(Code::LogsRecovered);
     for path in &report.strays {
-        warn!(path = %path.display(), "no partition of this broker; set aside");
+        warn!(path = %path.display(), "stray log set aside: this broker is not a replica of the partition");
     }
     info!(
         logs = report.opened.len(),

@@ -53,8 +53,8 @@ impl DiskSpace {
             warn!(
                 %error,
                 event = %Code::DiskFull,
-                "no room left on the disk: leaving the work to others until there is; delete topics, lower their \
-                 retention, or enlarge the disk"
+                "no room left on the disk; not accepting records until space is freed; delete \
+                 topics, lower their retention, or enlarge the disk"
             );
             self.tell();
         }
@@ -69,7 +69,7 @@ impl DiskSpace {
         // Where it is not known, the next write will tell.
         if spaces.iter().filter_map(|(_, space)| *space).all(has_room) {
             self.is_full.store(false, Ordering::Relaxed);
-            info!(event = %Code::DiskUsable, "there is room on the disk again");
+            info!(event = %Code::DiskUsable, "the disk has free space again");
             self.tell();
         }
     }

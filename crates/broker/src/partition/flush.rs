@@ -109,7 +109,7 @@ impl Partition {
             Err(error) => {
                 // A log that is offline alone has said so, and may be opened again at any time.
                 if !error.is_offline() {
-                    tracing::warn!(%partition, %error, "sync failed, will be tried again");
+                    tracing::warn!(%partition, %error, "fsync failed; retrying");
                 }
                 self.state.lock().syncs.turn = Turn::Queued;
                 Synced::TryAgain

@@ -22,13 +22,13 @@ use super::{AckRoute, History, Partition, State, position};
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FollowFailure {
     /// The sender's leadership is over.
-    #[error("the leader epoch is {current} by now")]
+    #[error("the leader epoch is stale; the current one is {current}")]
     Stale { current: LeaderEpoch },
     /// This broker has not heard of that leader epoch yet.
     #[error("the leader epoch is not known here yet")]
     Behind,
     /// The log is being cut for an earlier session, which waits for the disk.
-    #[error("the log is being cut")]
+    #[error("the log is being truncated")]
     Busy,
     /// It does not fit the conversation, or the log.
     #[error(transparent)]
@@ -40,7 +40,7 @@ pub(crate) enum FollowFailure {
     #[error("the log cannot be written: {0}")]
     Storage(String),
     /// The log is not to be written: its disk has failed or is full, which is known already.
-    #[error("the replica is out of service")]
+    #[error("the replica is offline")]
     OutOfService,
 }
 
@@ -301,10 +301,10 @@ impl Partition {
             self.shared.events.tell(truncated);
         }
         if let Some(lost) = lost {
-            tracing::error!(%partition, from = end, to = offset, %event, "records below the high watermark are cut off");
+            tracing::error!(%partition, from = end, to = offset, %event, "records below the high watermark were truncated");
             log.note_lost(lost);
         } else if offset < end {
-            tracing::info!(%partition, from = end, to = offset, %event, "log is cut to its leader's");
+            tracing::info!(%partition, from = end, to = offset, %event, "truncated the log to match the leader");
         }
     }
 
@@ -325,7 +325,7 @@ impl Partition {
             .map_err(FollowFailure::Refused)?;
         let log = self.log.lock();
         let partition = &self.topic_partition;
-        tracing::info!(%partition, from = log.log_end_offset(), to = offset, "log begins anew where its leader's does");
+        tracing::info!(%partition, from = log.log_end_offset(), to = offset, "truncated the whole log; it now starts at the leader's log start offset");
         self.cut(state, log, offset, |log| {
             // Records without leader epochs cannot be compared with the leader's, so they are only copied again.
             let is_copied_again =

@@ -57,15 +57,15 @@ async fn assign(state: &BrokerState, assignments: &[DirectoryAssignment]) {
             Ok(answers) => {
                 for refusal in answers.into_iter().filter_map(Result::err) {
                     // The partition is gone, or has gone elsewhere.
-                    debug!(%refusal, "a directory is not assigned");
+                    debug!(%refusal, "cannot assign a replica to its log directory");
                 }
                 return;
             }
             Err(error @ Error::Rejected { .. }) => {
-                return warn!(%error, "directories are not assigned");
+                return warn!(%error, "the controller rejected the log directory assignments");
             }
             Err(error) => {
-                warn!(%error, count = assignments.len(), "directories are not assigned yet");
+                warn!(%error, count = assignments.len(), "cannot report log directory assignments yet");
                 sleep(RETRY_PAUSE).await;
             }
         }

@@ -85,7 +85,7 @@ pub(crate) async fn give_up<F: Future<Output = Result<Vec<PartitionAnswer>, Erro
     info!(
         replaced_count,
         count = asked.len(),
-        "other leaders for partitions whose logs cannot be opened, or lack records"
+        "new leaders elected for partitions whose logs cannot be opened, or lack records"
     );
 }
 

@@ -107,7 +107,7 @@ pub(crate) async fn keep_isrs(
                 }
             }
             if let count @ 1.. = changed_count.into_inner().saturating_sub(LINES_MAX) {
-                info!(count, "isr changed of more partitions");
+                info!(count, "isr changed for more partitions");
             }
             asked = later;
         }
@@ -192,7 +192,7 @@ async fn report(state: &BrokerState, unfit: &[PartitionUpdate], reported: &mut R
                 );
             }
         }
-        Err(error) => warn!(%error, "replicas without committed records are not reported yet"),
+        Err(error) => warn!(%error, "cannot report replicas that lack committed records yet"),
     }
 }
 
@@ -245,7 +245,7 @@ async fn ask<F: Future<Output = Result<Vec<PartitionAnswer>, Error>>>(
             Err(Error::Rejected { code, message }) => {
                 if asked.len() == 1 || is_about_sender(code) {
                     let partition = asked[0].partition.topic_partition();
-                    warn!(%partition, count = asked.len(), %code, message, "a change of the isr is refused; asking again later");
+                    warn!(%partition, count = asked.len(), %code, message, "the controller rejected an isr change; retrying later");
                     refused.append(&mut asked);
                 } else {
                     let half = asked.split_off(asked.len() / 2);
@@ -253,7 +253,7 @@ async fn ask<F: Future<Output = Result<Vec<PartitionAnswer>, Error>>>(
                 }
             }
             Err(error) => {
-                warn!(%error, count = asked.len(), "changes of the isr are not answered; asking again");
+                warn!(%error, count = asked.len(), "no response to isr changes; retrying");
                 sleep(RETRY_PAUSE).await;
                 requests.push(asked);
             }
@@ -306,7 +306,7 @@ fn on_answer(
         }
         Err(refusal) => {
             let proposed: Vec<NodeId> = one.proposal.isr.iter().map(|(node, _)| *node).collect();
-            debug!(%partition, %refusal, proposed = %list(&proposed), "isr is not changed");
+            debug!(%partition, %refusal, proposed = %list(&proposed), "isr change failed");
             if refusal.proves_not_applied() {
                 Answer::NotApplied
             } else {

@@ -65,8 +65,8 @@ pub(crate) async fn receive(
                 Err(refusal) => {
                     let leader = stream.hello().leader;
                     match refusal.needs_attention() {
-                        true => warn!(%leader, %refusal, "a replication stream is refused"),
-                        false => debug!(%leader, %refusal, "a replication stream is refused"),
+                        true => warn!(%leader, %refusal, "rejected a replication stream"),
+                        false => debug!(%leader, %refusal, "rejected a replication stream"),
                     }
                     stream.refuse(REFUSED);
                 }

@@ -125,12 +125,12 @@ async fn connect_and_talk(
         Err(error) => {
             pause.tell_once(|| match &error {
                 DialError::Unreachable(_) => {
-                    warn!(%follower, address = target.address, %error, "follower is not reached");
+                    warn!(%follower, address = target.address, %error, "cannot reach the follower");
                 }
                 DialError::Refused(_) => {
-                    info!(%follower, address = target.address, "the follower refuses the stream, its log says why");
+                    info!(%follower, address = target.address, "the follower rejected the replication stream; see its server log");
                 }
-                _ => info!(%follower, address = target.address, %error, "follower does not listen yet"),
+                _ => info!(%follower, address = target.address, %error, "follower is not listening yet"),
             });
             return;
         }

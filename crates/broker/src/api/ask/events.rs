@@ -12,7 +12,7 @@ const CODES_MAX: usize = 100;
 /// Any client may ask, and gets the events about what it may describe.
 pub(super) async fn events(asking: Asking, question: Question) -> Result<Found, Refused> {
     if question.codes.len() > CODES_MAX {
-        let message = format!("a question names {CODES_MAX} codes at most");
+        let message = format!("a request can name at most {CODES_MAX} event codes");
         return Err(Refused::new(ErrorCode::InvalidRequest, message));
     }
     let (user, _host) = asking.identity.named();

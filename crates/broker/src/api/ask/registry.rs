@@ -17,7 +17,7 @@ pub(super) fn answer(asking: Asking, question: &[u8]) -> Result<Answering, Refus
     if question.len() > QUESTION_BYTES_MAX {
         return Err(Refused::new(
             ErrorCode::MessageTooLarge,
-            "a schema has less than 1,000,000 bytes",
+            "a schema must be smaller than 1,000,000 bytes",
         ));
     }
     let call: Call = serde_json::from_slice(question)

@@ -94,7 +94,7 @@ impl Fetch {
             )
         });
         queued
-            .inspect_err(|_| warn!("too many reads wait for the disk; a fetch is given up"))
+            .inspect_err(|_| warn!("too many disk reads are queued; dropping a fetch request"))
             .ok()
     }
 

@@ -76,7 +76,7 @@ impl Failure {
 /// refreshing its metadata.
 pub(super) fn of_verification(error: VerificationError, version: i16) -> Failure {
     let message = match error {
-        VerificationError::Unanswered => Some("The transaction's coordinator does not answer."),
+        VerificationError::Unanswered => Some("The transaction coordinator is not responding."),
         VerificationError::NotAdded => Some("The partition was not added to the transaction."),
         VerificationError::Refused(_) => None,
     };
@@ -97,7 +97,7 @@ pub(super) fn of_schema_validation(partition: &Partition, error: SchemaValidatio
         SchemaValidationError::Corrupt => return ErrorCode::CorruptMessage.into(),
         SchemaValidationError::Unanswered => {
             return Failure {
-                message: Some("The schema registry does not answer.".to_owned()),
+                message: Some("The schema registry is not responding.".to_owned()),
                 ..ErrorCode::NotEnoughReplicas.into()
             };
         }
@@ -117,7 +117,9 @@ pub(super) fn of_schema_validation(partition: &Partition, error: SchemaValidatio
             batch_index: index,
             batch_index_error_message: Some(message.as_str().into()),
         }],
-        message: Some(format!("Record {index} of the batch is refused. {message}")),
+        message: Some(format!(
+            "Record {index} of the batch was rejected. {message}"
+        )),
         ..Failure::at(ErrorCode::InvalidRecord, partition.log_start_offset())
     }
 }
@@ -188,7 +190,7 @@ fn of_log(partition: &Partition, error: &AppendError, log_start_offset: Offset) 
         AppendError::StaleLeaderEpoch { .. } => return ErrorCode::NotLeaderOrFollower.into(),
         AppendError::Malformed { .. } => ErrorCode::InvalidRecord,
         AppendError::UnexpectedOffset { .. } => {
-            error!(partition = %name, %error, "a leader's append was refused as a follower's");
+            error!(partition = %name, %error, "leader append failed with an unexpected offset");
             ErrorCode::UnknownServerError
         }
         AppendError::Storage(cause) => {

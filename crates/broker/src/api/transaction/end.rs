@@ -68,7 +68,7 @@ pub(crate) fn write_markers(ctx: &Ctx<'_>, request: WriteTxnMarkersRequest) -> R
             info!(
                 ?principal,
                 partition_count = count,
-                "a client writes markers in a coordinator's place"
+                "a client, not a coordinator, is writing transaction markers"
             );
             return ctx.respond_later(write_requested(ctx.state, request));
         }

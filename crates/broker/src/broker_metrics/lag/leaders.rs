@@ -52,7 +52,9 @@ async fn fill_in(state: &Arc<BrokerState>, leader: NodeId, offsets: Vec<&mut Beh
                 behind.timestamp_ms = behind.timestamp_ms.or(end.timestamp_ms);
             }
         }
-        Err(reason) => debug!(%leader, reason, "the lag in a leader's partitions is not known"),
+        Err(reason) => {
+            debug!(%leader, reason, "cannot measure consumer lag for a leader's partitions")
+        }
     }
 }
 
@@ -70,6 +72,6 @@ async fn ends(
     let address = address_of(&broker, &state.config.listeners.inter_broker_name);
     let connector = state
         .dialler
-        .to(address.ok_or("it has no listener for brokers")?);
+        .to(address.ok_or("it has no inter-broker listener")?);
     rpc::lag::ask(&connector, Token::of(broker.incarnation), &positions).await
 }

@@ -255,10 +255,10 @@ impl LedPartitions for LedHere {
         let partition = partition.topic_partition();
         match &answer {
             Ok(answer) => {
-                debug!(%partition, %follower, ?position, ?answer, "follower is told how to go on");
+                debug!(%partition, %follower, ?position, ?answer, "responding to a follower's position");
             }
             Err(error) => {
-                debug!(%partition, %follower, %error, "a follower's position does not count");
+                debug!(%partition, %follower, %error, "ignoring a follower's position");
             }
         }
         answer
@@ -276,7 +276,7 @@ impl LedPartitions for LedHere {
             Ok(false) => {}
             Err(error) => {
                 let partition = partition.topic_partition();
-                debug!(%partition, %follower, %error, "a follower's acknowledgement does not count");
+                debug!(%partition, %follower, %error, "ignoring a follower's acknowledgement");
                 return Err(error);
             }
         }

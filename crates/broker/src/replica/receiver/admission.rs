@@ -18,13 +18,13 @@ const STREAMS_MAX: usize = 1024;
 /// Why a stream is refused. Logged, never told to the caller.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Refusal {
-    #[error("it looks for another cluster, {0}")]
+    #[error("the caller expects another cluster, {0}")]
     OtherCluster(String),
-    #[error("it looks for broker {0}")]
+    #[error("the caller expects broker {0}")]
     OtherBroker(NodeId),
-    #[error("it looks for another process of this broker, with broker epoch {0}")]
+    #[error("the caller expects another process of this broker, with broker epoch {0}")]
     OtherProcess(BrokerEpoch),
-    #[error("it shows no token, or a wrong one, so it is no broker of this cluster")]
+    #[error("the caller's token is missing or wrong, so it is not a broker of this cluster")]
     Token,
     #[error("another process is registered under its id")]
     Replaced,

@@ -50,9 +50,9 @@ impl FollowedHere {
         let (partition, leader) = (partition.topic_partition(), self.leader);
         match failure {
             FollowFailure::Storage(_) | FollowFailure::Malformed(_) => {
-                error!(%partition, %leader, %failure, "what the leader sent is not written");
+                error!(%partition, %leader, %failure, "cannot append the records from the leader");
             }
-            _ => debug!(%partition, %leader, %failure, "leader is refused"),
+            _ => debug!(%partition, %leader, %failure, "rejected a message from the leader"),
         }
         failure.reason()
     }

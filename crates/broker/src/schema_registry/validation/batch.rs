@@ -180,7 +180,8 @@ impl Side {
         let Some(named) = self.of(record) else {
             return Ok(());
         };
-        let no_id = "names no schema: the topic takes only records that a schema registry's serializer has written";
+        let no_id = "names no schema: the topic accepts only records written by a schema registry \
+             serializer";
         let (id, payload) = named.ok_or_else(|| (Cause::Invalid, no_id.to_owned()))?;
         // With the other strategies the subject depends on the message that the record names.
         let last = self
@@ -230,7 +231,7 @@ impl Side {
         match known.bundle.subjects.contains(&subject) {
             true => Ok(known),
             false => Err(format!(
-                "names schema {id}, which is no version of the subject {subject:.300}"
+                "names schema {id}, which is not a version of the subject {subject:.300}"
             )),
         }
     }

@@ -211,6 +211,9 @@ async fn on_workers<T: Send + 'static>(
         .map_err(|_busy| SchemaValidationError::Unanswered)?
         .await;
     done.map_err(|_panic| {
-        SchemaValidationError::Record(0, "The broker has failed to check it.".to_owned())
+        SchemaValidationError::Record(
+            0,
+            "Schema validation failed with an internal error.".to_owned(),
+        )
     })
 }
