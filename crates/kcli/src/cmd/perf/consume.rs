@@ -15,7 +15,7 @@ use crate::exit::Exit;
 use crate::failure::{Failure, Result};
 use crate::{complete, topics};
 
-/// How long to wait for the next event without `--timeout`.
+/// How long to wait for the next record without `--timeout`.
 const IDLE_MAX: Duration = Duration::from_secs(5);
 
 /// Measure consumer throughput, starting at the earliest offset.
@@ -91,7 +91,7 @@ async fn read(
             }
         }
         if records.is_empty() && last_event.elapsed() >= idle_max {
-            // The final wait without events does not count.
+            // The final wait without records does not count.
             meter.started += last_event.elapsed();
             return Ok(());
         }

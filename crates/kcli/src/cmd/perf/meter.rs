@@ -1,4 +1,4 @@
-//! Counts events and bytes, and shows a progress bar.
+//! Counts records and bytes, and shows a progress bar.
 
 use std::fmt;
 use std::io::IsTerminal as _;
@@ -14,7 +14,7 @@ use crate::failure::{Failure, Result};
 /// Latencies up to ten minutes, with three significant digits.
 const LATENCY_US_MAX: u64 = 600_000_000;
 
-/// Counts events, bytes and latencies.
+/// Counts records, bytes and latencies.
 #[derive(Debug)]
 pub(super) struct Meter {
     pub(super) started: Instant,
@@ -39,7 +39,7 @@ impl Meter {
         if let Ok(style) = ProgressStyle::with_template(style) {
             let rate = |state: &ProgressState, out: &mut dyn fmt::Write| {
                 // A failure to draw the bar is ignored.
-                write!(out, "{:.0} events/s", state.per_sec()).unwrap_or_default();
+                write!(out, "{:.0} records/s", state.per_sec()).unwrap_or_default();
             };
             bar.set_style(style.with_key("rate", rate));
         }
@@ -58,17 +58,17 @@ impl Meter {
         })
     }
 
-    /// Counts one event of this size.
+    /// Counts one record of this size.
     pub(super) fn add(&mut self, bytes: u64) {
         self.count += 1;
         self.bytes += bytes;
-        // Updating the bar reads the clock, which is too slow for every event.
+        // Updating the bar reads the clock, which is too slow for every record.
         if self.count.is_multiple_of(256) {
             self.bar.set_position(self.count);
         }
     }
 
-    /// Records the latency of one event.
+    /// Records the latency of one record.
     pub(super) fn add_latency(&mut self, latency: Duration) {
         let micros = u64::try_from(latency.as_micros()).unwrap_or(LATENCY_US_MAX);
         self.latency_us
