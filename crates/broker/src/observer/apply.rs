@@ -168,7 +168,10 @@ impl BrokerState {
                 self.tell_coordinators(&partition);
             }
             Err(error) => {
-                error!(partition = %partition.topic_partition(), %error, "cannot start the partition's replica");
+                error!(
+                    partition = %partition.topic_partition(), %error,
+                    "cannot start the partition's replica"
+                );
             }
         }
     }

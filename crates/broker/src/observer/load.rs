@@ -59,7 +59,10 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     });
     for (partition, recovery) in &report.opened {
         if recovery.cut_bytes > 0 {
-            warn!(%partition, ?recovery, event = %Code::LogRepaired, "truncated incomplete records at the end of the log");
+            warn!(
+                %partition, ?recovery, event = %Code::LogRepaired,
+                "truncated incomplete records at the end of the log"
+            );
         }
     }
     for (partition, error) in &report.failed {
@@ -71,7 +74,10 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     }
     let recovered = (!matches!(restart, Restart::Clean { .. })).then_some(Code::LogsRecovered);
     for path in &report.strays {
-        warn!(path = %path.display(), "stray log set aside: this broker is not a replica of the partition");
+        warn!(
+            path = %path.display(),
+            "stray log set aside: this broker is not a replica of the partition"
+        );
     }
     info!(
         logs = report.opened.len(),

@@ -301,10 +301,16 @@ impl Partition {
             self.shared.events.tell(truncated);
         }
         if let Some(lost) = lost {
-            tracing::error!(%partition, from = end, to = offset, %event, "records below the high watermark were truncated");
+            tracing::error!(
+                %partition, from = end, to = offset, %event,
+                "records below the high watermark were truncated"
+            );
             log.note_lost(lost);
         } else if offset < end {
-            tracing::info!(%partition, from = end, to = offset, %event, "truncated the log to match the leader");
+            tracing::info!(
+                %partition, from = end, to = offset, %event,
+                "truncated the log to match the leader"
+            );
         }
     }
 
@@ -325,7 +331,10 @@ impl Partition {
             .map_err(FollowFailure::Refused)?;
         let log = self.log.lock();
         let partition = &self.topic_partition;
-        tracing::info!(%partition, from = log.log_end_offset(), to = offset, "truncated the whole log; it now starts at the leader's log start offset");
+        tracing::info!(
+            %partition, from = log.log_end_offset(), to = offset,
+            "truncated the whole log; it now starts at the leader's log start offset"
+        );
         self.cut(state, log, offset, |log| {
             // Records without leader epochs cannot be compared with the leader's, so they are only copied again.
             let is_copied_again =

@@ -168,7 +168,10 @@ impl Partition {
         }
         let log = self.log.lock();
         let (partition, to) = (&self.topic_partition, log.log_end_offset());
-        tracing::info!(%partition, from, to, "replicating from the leader again because records were missing");
+        tracing::info!(
+            %partition, from, to,
+            "replicating from the leader again because records were missing"
+        );
         state.replica.before_copy(from);
         let high_watermark = state.replica.high_watermark();
         self.cut(state, log, high_watermark, |log| log.truncate_to(from))

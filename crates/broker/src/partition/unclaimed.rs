@@ -51,7 +51,10 @@ impl BrokerState {
         };
         match self.log_dirs.set_aside_stray(&name) {
             Ok(offsets) => {
-                warn!(partition = %name, ?offsets, "stray log set aside: this broker is not a replica of the partition");
+                warn!(
+                    partition = %name, ?offsets,
+                    "stray log set aside: this broker is not a replica of the partition"
+                );
                 if let Some(event) = local_events::set_aside(self.node_id(), &name, &offsets) {
                     self.events.tell(event);
                 }

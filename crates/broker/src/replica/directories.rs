@@ -65,7 +65,10 @@ async fn assign(state: &BrokerState, assignments: &[DirectoryAssignment]) {
                 return warn!(%error, "the controller rejected the log directory assignments");
             }
             Err(error) => {
-                warn!(%error, count = assignments.len(), "cannot report log directory assignments yet");
+                warn!(
+                    %error, count = assignments.len(),
+                    "cannot report log directory assignments yet"
+                );
                 sleep(RETRY_PAUSE).await;
             }
         }

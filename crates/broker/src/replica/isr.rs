@@ -245,7 +245,10 @@ async fn ask<F: Future<Output = Result<Vec<PartitionAnswer>, Error>>>(
             Err(Error::Rejected { code, message }) => {
                 if asked.len() == 1 || is_about_sender(code) {
                     let partition = asked[0].partition.topic_partition();
-                    warn!(%partition, count = asked.len(), %code, message, "the controller rejected an isr change; retrying later");
+                    warn!(
+                        %partition, count = asked.len(), %code, message,
+                        "the controller rejected an isr change; retrying later"
+                    );
                     refused.append(&mut asked);
                 } else {
                     let half = asked.split_off(asked.len() / 2);

@@ -128,9 +128,15 @@ async fn connect_and_talk(
                     warn!(%follower, address = target.address, %error, "cannot reach the follower");
                 }
                 DialError::Refused(_) => {
-                    info!(%follower, address = target.address, "the follower rejected the replication stream; see its server log");
+                    info!(
+                        %follower, address = target.address,
+                        "the follower rejected the replication stream; see its server log"
+                    );
                 }
-                _ => info!(%follower, address = target.address, %error, "follower is not listening yet"),
+                _ => info!(
+                    %follower, address = target.address, %error,
+                    "follower is not listening yet"
+                ),
             });
             return;
         }

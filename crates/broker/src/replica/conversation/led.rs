@@ -255,7 +255,10 @@ impl LedPartitions for LedHere {
         let partition = partition.topic_partition();
         match &answer {
             Ok(answer) => {
-                debug!(%partition, %follower, ?position, ?answer, "responding to a follower's position");
+                debug!(
+                    %partition, %follower, ?position, ?answer,
+                    "responding to a follower's position"
+                );
             }
             Err(error) => {
                 debug!(%partition, %follower, %error, "ignoring a follower's position");
