@@ -257,7 +257,7 @@ impl Log {
                     path = %path.display(),
                     %error,
                     "cannot remove a file after truncation"
-                )
+                );
             }
         }
     }
