@@ -237,7 +237,7 @@ impl Work<'_, '_> {
             }),
         };
         let rebalance_timeout = after.rebalance_timeout();
-        let has_new_subscription = self.take_in(place, &before, &Arc::new(after));
+        let has_new_subscription = self.take_in(place, &before, &Arc::new(after), None);
         self.raise_epoch_if(has_new_subscription);
         self.assign_when_due();
         let claimed = self.claimed(subscription);

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use patterns::PatternBudget;
+use patterns::{CompiledPattern, PatternBudget};
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
@@ -84,9 +84,7 @@ pub(crate) fn decide(
         .map(|member| Arc::clone(&member.about))
         .unwrap_or_default();
     let news = said::merge(&before, request, call.caller);
-    if let Some(news) = &news {
-        check_regex(group, &before, news)?;
-    }
+    let compiled = compile_new_regex(group, &before, news.as_ref())?;
 
     if let Some(upgrade) = upgrade.take() {
         upgrade.carry_out(slot, call.id, env);
@@ -111,7 +109,7 @@ pub(crate) fn decide(
             work.match_soon();
         }
     }
-    work.member_said(&place, &before, news, request)
+    work.member_said(&place, &before, news, compiled, request)
 }
 
 impl Work<'_, '_> {
@@ -120,6 +118,7 @@ impl Work<'_, '_> {
         place: &Place,
         before: &Arc<About>,
         news: Option<About>,
+        compiled: Option<CompiledPattern>,
         request: &ConsumerGroupHeartbeatRequest,
     ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
         let id = place.id();
@@ -136,7 +135,7 @@ impl Work<'_, '_> {
             votes_anew.then(|| assign::preferred(work.group, configured))
         };
         let former_assignor = assignor(self);
-        let has_new_subscription = self.take_in(place, before, &after);
+        let has_new_subscription = self.take_in(place, before, &after, compiled);
         self.raise_epoch_if(has_new_subscription || assignor(self) != former_assignor);
         self.assign_when_due();
         self.reconcile(id, claimed, has_new_subscription);
@@ -158,11 +157,14 @@ impl Work<'_, '_> {
 
     /// Writes what the member is now. Returns whether it subscribes other topics than before; an expression that
     /// matches the same ones is no news.
+    ///
+    /// `compiled` is the expression of `after`, if the caller has compiled it already.
     pub(crate) fn take_in(
         &mut self,
         place: &Place,
         before: &Arc<About>,
         after: &Arc<About>,
+        compiled: Option<CompiledPattern>,
     ) -> bool {
         let id = place.id();
         if let Place::Successor { of, id } = place {
@@ -180,7 +182,7 @@ impl Work<'_, '_> {
             if let Some(expression) = after.regex()
                 && !self.group.matched.contains_key(expression)
             {
-                self.match_topics(expression);
+                self.match_topics(expression, compiled);
             }
             has_new_topics |= former != self.matched_by(after);
             self.keep_matching();
@@ -328,19 +330,24 @@ fn check_epoch(member: &Member, request: &ConsumerGroupHeartbeatRequest) -> Resu
     Err(Refusal::fenced(&why))
 }
 
-fn check_regex(group: &Group, before: &About, after: &About) -> Result<(), Refusal> {
-    match after.regex() {
+/// Compiles the member's expression if the group does not know it yet, so that an invalid one is rejected.
+fn compile_new_regex(
+    group: &Group,
+    before: &About,
+    after: Option<&About>,
+) -> Result<Option<CompiledPattern>, Refusal> {
+    match after.and_then(About::regex) {
         Some(expression)
             if before.regex() != Some(expression) && !group.matched.contains_key(expression) =>
         {
             let compiled = remembered::compile(expression, &mut PatternBudget::for_request());
-            compiled.map(drop).map_err(|error| {
+            compiled.map(Some).map_err(|error| {
                 let message = format!(
                     "SubscribedTopicRegex `{expression}` is not a valid regular expression: {error}."
                 );
                 Refusal::new(ErrorCode::InvalidRegularExpression, message)
             })
         }
-        _ => Ok(()),
+        _ => Ok(None),
     }
 }

@@ -125,9 +125,12 @@ pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
             let expressions: Vec<Arc<str>> = group.expressions.keys().cloned().collect();
             let mut work = Work { id, group, env };
             let (mut written_bytes, mut cost, mut has_first_topics) = (0, 0, false);
-            for expression in &expressions {
+            let first = work.group.remembered.next_expression_index;
+            let in_turn = expressions.iter().enumerate().cycle().skip(first);
+            for (index, expression) in in_turn.take(expressions.len()) {
+                work.group.remembered.next_expression_index = index + 1;
                 let had_topics = work.has_matched_topics(expression);
-                let spent = work.match_topics(expression);
+                let spent = work.match_topics(expression, None);
                 has_first_topics |= !had_topics && work.has_matched_topics(expression);
                 written_bytes += spent.written_bytes;
                 cost += spent.steps;

@@ -62,6 +62,9 @@ pub(crate) struct Remembered {
     matched: BTreeMap<Arc<str>, MatchProgress>,
     /// For each expression, the filter of its last subscriber to send a heartbeat, as in Kafka.
     pub(crate) filters: BTreeMap<Arc<str>, Arc<dyn TopicFilter>>,
+    /// The index of the expression with which the next step of matching begins. The expressions take turns, so that a
+    /// costly one cannot starve those after it.
+    pub(crate) next_expression_index: usize,
 }
 
 /// Groups are equal whatever they remember.
@@ -89,6 +92,7 @@ impl Remembered {
     pub(crate) fn matching(
         &mut self,
         expression: &Arc<str>,
+        compiled: Option<CompiledPattern>,
         image: &MetadataImage,
         stored: Option<&BTreeSet<Arc<str>>>,
     ) -> (Option<&BTreeSet<Arc<str>>>, usize) {
@@ -109,7 +113,7 @@ impl Remembered {
         let mut steps = 0;
         if !progress.pending.is_empty() {
             let mut budget = PatternBudget::for_request();
-            if let Ok(pattern) = compile(expression, &mut budget) {
+            if let Some(pattern) = compiled.or_else(|| compile(expression, &mut budget).ok()) {
                 steps = progress.match_slice(&pattern);
             } else {
                 let is_stored = |name: &Arc<str>| stored.is_some_and(|names| names.contains(name));
@@ -175,8 +179,25 @@ mod tests {
         let image = replay(&image, image.offset() + 1, &records).unwrap().0;
         let stored = BTreeSet::from(["a".into(), "deleted".into()]);
         let mut kept = Remembered::default();
-        let (matching, _) = kept.matching(&"a|b{900}{900}".into(), &image, Some(&stored));
+        let (matching, _) = kept.matching(&"a|b{900}{900}".into(), None, &image, Some(&stored));
         assert_eq!(matching, Some(&BTreeSet::from(["a".into()])));
+    }
+
+    #[test]
+    fn a_pattern_that_is_passed_in_is_not_compiled_again() {
+        let image = MetadataImage::empty();
+        let image = replay(&image, image.offset() + 1, &[topic(1, "a")])
+            .unwrap()
+            .0;
+        let (expression, mut budget) = (Arc::from("a|b{900}"), PatternBudget::for_request());
+        let compiled = compile(&expression, &mut budget).unwrap();
+        let compile_steps = PatternBudget::for_request().left() - budget.left();
+        let steps = |compiled| {
+            Remembered::default()
+                .matching(&expression, compiled, &image, None)
+                .1
+        };
+        assert_eq!(steps(Some(compiled)) + compile_steps, steps(None));
     }
 
     #[test]
@@ -217,7 +238,10 @@ mod tests {
             assert!(hashes.insert(hash), "each entry changes it");
             let all = image.topics().map(|it| Arc::clone(it.name()));
             let expected: BTreeSet<_> = all.filter(|it| it.starts_with('a')).collect();
-            assert_eq!(kept.matching(&expression, &image, None).0, Some(&expected));
+            assert_eq!(
+                kept.matching(&expression, None, &image, None).0,
+                Some(&expected)
+            );
         }
     }
 }

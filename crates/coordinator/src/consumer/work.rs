@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use patterns::CompiledPattern;
 use protocol::data::consumer_group_metadata::ConsumerGroupMetadataValue;
 use protocol::data::consumer_group_regular_expression::ConsumerGroupRegularExpressionValue;
 use protocol::data::consumer_group_target_assignment_metadata::ConsumerGroupTargetAssignmentMetadataValue;
@@ -119,8 +120,12 @@ impl Work<'_, '_> {
     }
 
     /// Matches an expression against all topics and writes what it found, if it is new. If one slice is not enough, it
-    /// writes nothing yet and arms the timer for the next.
-    pub(crate) fn match_topics(&mut self, expression: &Arc<str>) -> MatchCost {
+    /// writes nothing yet and arms the timer for the next. The expression is compiled unless it is passed as `compiled`.
+    pub(crate) fn match_topics(
+        &mut self,
+        expression: &Arc<str>,
+        compiled: Option<CompiledPattern>,
+    ) -> MatchCost {
         let (image, known) = (self.env.image, self.group.matched.get(expression));
         let filter = self.group.remembered.filters.get(expression).cloned();
         let is_visible = |topic: &&Arc<str>| match &filter {
@@ -132,7 +137,8 @@ impl Work<'_, '_> {
             }
         };
         let stored = known.map(|known| &known.topics);
-        let (matching, steps) = self.group.remembered.matching(expression, image, stored);
+        let remembered = &mut self.group.remembered;
+        let (matching, steps) = remembered.matching(expression, compiled, image, stored);
         let cost = |written_bytes| MatchCost {
             steps,
             written_bytes,

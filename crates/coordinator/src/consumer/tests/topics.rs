@@ -200,6 +200,18 @@ fn an_expression_that_is_costly_to_match_is_resolved_in_slices() {
 }
 
 #[test]
+fn a_costly_expression_does_not_starve_the_expressions_after_it() {
+    let mut room = room_with_costly_names();
+    room.tell(&matching("a", "u"));
+    room.create("u", 1);
+    room.tell(&matching("b", "t|.*a.{230}x|.*b.{230}y|.*a.{230}z"));
+    room.pass(100);
+    let matched = &room.group().matched;
+    assert_eq!(matched.len(), 1, "the costly expression needs more slices");
+    assert_eq!(matched["u"].topics, ["u".into()].into());
+}
+
+#[test]
 fn a_bad_expression_is_refused_and_changes_nothing() {
     let mut room = Room::with(&[("t", 1)]);
     assert_eq!(room.tell(&matching("a", "[")), "error 128");
