@@ -30,10 +30,13 @@ pub struct AdmittedConnection<IO> {
     pub local: SocketAddr,
     /// The authenticated principal, if there is one.
     pub principal: Option<Principal>,
+    /// Whether the service will serve this client. If not, the connection is kept only to return an error.
+    pub is_authorized: bool,
 }
 
 /// Serves the connections from `admitted` until all its senders are dropped. Beyond `limits.connections.max` the oldest
-/// connection is closed, so that idle clients cannot lock out a new one.
+/// connection is closed, so that idle clients cannot lock out a new one. Unauthorized connections are closed first, and
+/// never replace an authorized one.
 ///
 /// # Cancel safety
 /// Dropping the future closes every connection.
@@ -51,14 +54,20 @@ pub async fn serve_admitted<IO, S>(
         ..Shared::new(limits)
     });
     let mut tasks = JoinSet::new();
-    let mut oldest_first = VecDeque::<AbortHandle>::new();
+    let mut oldest_first = VecDeque::<(AbortHandle, bool)>::new();
     while let Some(new) = admitted.recv().await {
         while tasks.try_join_next().is_some() {}
-        oldest_first.retain(|task| !task.is_finished());
-        if oldest_first.len() >= count_max
-            && let Some(oldest) = oldest_first.pop_front()
-        {
-            oldest.abort();
+        oldest_first.retain(|(task, _)| !task.is_finished());
+        if oldest_first.len() >= count_max {
+            let unauthorized = oldest_first
+                .iter()
+                .position(|(_, is_authorized)| !is_authorized);
+            if unauthorized.is_none() && !new.is_authorized {
+                continue;
+            }
+            if let Some((task, _)) = oldest_first.remove(unauthorized.unwrap_or(0)) {
+                task.abort();
+            }
         }
         let context = ConnectionContext {
             id: next_connection_id(),
@@ -71,14 +80,15 @@ pub async fn serve_admitted<IO, S>(
         };
         let (service, shared) = (Arc::clone(&service), Arc::clone(&shared));
         let mut connection = Connection::new(new.io, service, context, History::NEW, shared);
-        oldest_first.push_back(tasks.spawn(async move {
+        let task = tasks.spawn(async move {
             if let End::Closed(reason) = connection.run(&CancellationToken::new()).await {
                 if let CloseReason::Frame(error) = reason {
                     log_refused_frame(&connection.context, error);
                 }
                 log_close(connection.context.id, connection.context.peer, &reason);
             }
-        }));
+        });
+        oldest_first.push_back((task, new.is_authorized));
     }
 }
 
@@ -86,7 +96,7 @@ pub async fn serve_admitted<IO, S>(
 mod tests {
     use bytes::Bytes;
     use protocol::wire::Segments;
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
 
     use super::*;
     use crate::server::Reply;
@@ -99,8 +109,10 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn the_number_of_connections_and_the_size_of_requests_are_bounded() {
+    type Sender = mpsc::Sender<AdmittedConnection<DuplexStream>>;
+
+    /// Serves two connections at a time, and requests of one byte.
+    fn serve() -> Sender {
         let mut limits = Limits {
             max_frame_bytes: 1,
             ..Limits::default()
@@ -108,24 +120,51 @@ mod tests {
         limits.connections.max = 2;
         let (sender, admitted) = mpsc::channel(1);
         tokio::spawn(serve_admitted(admitted, limits, Arc::new(Echo)));
-        let connect = async || {
-            let (mut client, io) = duplex(64);
-            let address = SocketAddr::from(([127, 0, 0, 1], 1));
-            let connection = AdmittedConnection {
-                io,
-                listener: "TEST".into(),
-                peer: address,
-                local: address,
-                principal: None,
-            };
-            sender.send(connection).await.expect("served");
-            client.write_all(&[0, 0, 0, 1, 7]).await.expect("open");
-            assert_eq!(client.read_u8().await.expect("a response"), 7);
-            client
+        sender
+    }
+
+    async fn connect(server: &Sender, is_authorized: bool) -> DuplexStream {
+        let (client, io) = duplex(64);
+        let address = SocketAddr::from(([127, 0, 0, 1], 1));
+        let connection = AdmittedConnection {
+            io,
+            listener: "TEST".into(),
+            peer: address,
+            local: address,
+            principal: None,
+            is_authorized,
         };
-        let (mut first, mut second, _third) = (connect().await, connect().await, connect().await);
+        server.send(connection).await.expect("served");
+        client
+    }
+
+    async fn is_served(client: &mut DuplexStream) -> bool {
+        client.write_all(&[0, 0, 0, 1, 7]).await.is_ok() && client.read_u8().await.is_ok()
+    }
+
+    #[tokio::test]
+    async fn the_number_of_connections_and_the_size_of_requests_are_bounded() {
+        let server = serve();
+        let mut first = connect(&server, true).await;
+        let mut second = connect(&server, true).await;
+        assert!(is_served(&mut first).await);
+        assert!(is_served(&mut connect(&server, true).await).await);
         first.read_u8().await.expect_err("the oldest is closed");
+        assert!(is_served(&mut second).await);
         second.write_all(&[0, 0, 0, 2, 7, 7]).await.expect("open");
         second.read_u8().await.expect_err("too large");
+    }
+
+    #[tokio::test]
+    async fn an_unauthorized_client_never_replaces_an_authorized_one() {
+        let server = serve();
+        let mut admin = connect(&server, true).await;
+        let mut stranger = connect(&server, false).await;
+        assert!(is_served(&mut stranger).await);
+        let mut second_admin = connect(&server, true).await;
+        assert!(is_served(&mut second_admin).await);
+        assert!(!is_served(&mut stranger).await);
+        assert!(!is_served(&mut connect(&server, false).await).await);
+        assert!(is_served(&mut admin).await && is_served(&mut second_admin).await);
     }
 }

@@ -89,7 +89,7 @@ impl Guard {
                     Err(reason) => {
                         let (listener, peer) = (&guard.listener, peer.ip());
                         if is_news(&peer.to_string(), &reason) {
-                            tracing::warn!(%listener, %peer, reason, "a caller is refused");
+                            tracing::warn!(%listener, %peer, reason, "rejected a connection from another node");
                         }
                         None
                     }
@@ -116,6 +116,8 @@ impl Guard {
             return Ok(None);
         };
         let connection = connection.put_back(Bytes::copy_from_slice(&[first]));
+        let is_authorized = (principal.as_ref().zip(self.members.as_ref()))
+            .is_none_or(|(caller, members)| members.contains(caller));
         // A Kafka request begins with its length, and HTTP/2 with a letter.
         if first == 0 {
             // `ControllerApis` authorizes each request, so that the client gets an error that it can show.
@@ -125,15 +127,16 @@ impl Guard {
                 peer,
                 local,
                 principal,
+                is_authorized,
             };
             let _stopping = admins.send(admitted).await;
             return Ok(None);
         }
-        match (principal, &self.members) {
-            (Some(caller), Some(members)) if !members.contains(&caller) => {
+        match principal {
+            Some(caller) if !is_authorized => {
                 refuse_node(connection).await;
                 Err(format!(
-                    "it is {caller}, which is not in super.users as all nodes have to be"
+                    "its principal {caller} is not in super.users, which must list all nodes"
                 ))
             }
             _ => Ok(Some(connection)),
