@@ -207,7 +207,7 @@ impl ControllerApis {
                 unregister_controller::refusal(image).map(|response| respond(header, &response))
             }
             ApiKey::IncrementalAlterConfigs => {
-                Some(self.alter_configs(connection, header, image, request!())?)
+                Some(self.alter_configs(connection, header, &view, request!())?)
             }
             _ => None,
         };
@@ -310,34 +310,36 @@ impl ControllerApis {
         }
     }
 
-    /// Forwards the changes that need no broker, and adds an error for each of the others.
+    /// Forwards the changes that need no broker, and adds a result for each of the others.
     fn alter_configs(
         &self,
         connection: &ConnectionContext,
         header: &RequestHeader,
-        image: &MetadataImage,
+        view: &ControllerView,
         mut request: IncrementalAlterConfigsRequest,
     ) -> Option<Reply> {
-        let mut refused = Vec::new();
+        let mut own_results = Vec::new();
         request.resources.retain(|resource| {
-            let Some(reason) = config_refusal(resource) else {
-                return true;
+            let (code, message) = match config_refusal(resource) {
+                Some(reason) => (ErrorCode::InvalidConfig, Some(reason.into())),
+                None if only_deletes_controller_configs(view, resource) => (ErrorCode::None, None),
+                None => return true,
             };
-            refused.push(AlterConfigsResourceResponse {
-                error_code: ErrorCode::InvalidConfig.to_wire(),
-                error_message: Some(reason.into()),
+            own_results.push(AlterConfigsResourceResponse {
+                error_code: code.to_wire(),
+                error_message: message,
                 resource_type: resource.resource_type,
                 resource_name: resource.resource_name.clone(),
             });
             false
         });
         let body = frame::encode_body(&request, header.api_version).ok()?;
-        let forwarded = self.forward(connection, header, image, body);
+        let forwarded = self.forward(connection, header, &view.image, body);
         let header = header.clone();
         Some(Reply::Later(Box::pin(async move {
             let mut response: IncrementalAlterConfigsResponse =
                 frame::decode_body(forwarded.await?, header.api_version).ok()?;
-            response.responses.extend(refused);
+            response.responses.extend(own_results);
             encode(&header, &response)
         })))
     }
@@ -444,6 +446,16 @@ fn config_refusal(resource: &AlterConfigsResource) -> Option<String> {
     ))
 }
 
+/// A controller that is not a broker has no dynamic configs, so deleting them succeeds. `kafka-reassign-partitions.sh
+/// --cancel` deletes the throttles of every node that `DescribeCluster` lists, and here those are the controllers.
+fn only_deletes_controller_configs(view: &ControllerView, resource: &AlterConfigsResource) -> bool {
+    let is_named = |id: NodeId| id.0.to_string() == *resource.resource_name;
+    alter_configs::is_one_broker(resource.resource_type, &resource.resource_name)
+        && (view.controllers.iter())
+            .any(|(id, _)| is_named(*id) && view.image.broker(*id).is_none())
+        && (resource.configs.iter()).all(|config| config.config_operation == alter_configs::DELETE)
+}
+
 fn node(id: NodeId, endpoint: &Endpoint) -> DescribeClusterBroker {
     DescribeClusterBroker {
         broker_id: id.0,
@@ -462,4 +474,37 @@ fn encode(header: &RequestHeader, response: &impl Message) -> Option<Answer> {
 
 fn respond(header: &RequestHeader, response: &impl Message) -> Reply {
     encode(header, response).map_or(Reply::Close("response cannot be encoded"), Reply::Now)
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::messages::incremental_alter_configs::AlterableConfig;
+
+    use super::*;
+
+    #[test]
+    fn throttles_can_be_deleted_for_a_controller_but_not_set() {
+        const BROKER: i8 = 4;
+        const SET: i8 = 0;
+        let view = ControllerView {
+            image: Arc::new(MetadataImage::empty()),
+            active: None,
+            controllers: vec![(NodeId(3000), "localhost:9093".to_owned())],
+        };
+        let succeeds = |id: &str, config_operation| {
+            let resource = AlterConfigsResource {
+                resource_type: BROKER,
+                resource_name: id.into(),
+                configs: vec![AlterableConfig {
+                    name: "leader.replication.throttled.rate".into(),
+                    config_operation,
+                    value: None,
+                }],
+            };
+            only_deletes_controller_configs(&view, &resource)
+        };
+        assert!(succeeds("3000", alter_configs::DELETE));
+        assert!(!succeeds("3000", SET));
+        assert!(!succeeds("1", alter_configs::DELETE));
+    }
 }
