@@ -33,6 +33,9 @@ use crate::service::{Refusal, Result};
 const PARSED_BYTES_MAX: usize = 64 << 20;
 /// Of the keys and values of one answer.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
+/// A response ends with the record that brings its keys and values to this much JSON. Field names come from the schema,
+/// so the size of the stored records does not limit it.
+const RESPONSE_JSON_BYTES_MAX: usize = 2 * ANSWER_BYTES_MAX;
 /// Writes padding, and like Java's decoder does not require it.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &base64::alphabet::STANDARD,
@@ -334,29 +337,7 @@ impl Schemas {
             }
         }
         let is_costly = !self.recent.is_empty() || size_bytes > INLINE_BYTES_MAX;
-        compute(is_costly, move || {
-            // One budget for the whole response, because a short record may become much JSON.
-            let (mut shown, mut budget) = (Vec::new(), Budget::new(8 * ANSWER_BYTES_MAX));
-            for (record, key, value) in selected {
-                let key = RecordSide::Key.decode(&record, embedding, key, &mut budget);
-                let value = RecordSide::Value.decode(&record, embedding, value, &mut budget);
-                match (key, value) {
-                    (Ok(key), Ok(value)) => shown.push(ConsumedRecord {
-                        topic: record.topic.to_string(),
-                        key,
-                        value,
-                        partition: record.partition,
-                        offset: record.offset,
-                    }),
-                    (Err(refusal), _) | (_, Err(refusal)) if shown.is_empty() => {
-                        return Err(refusal);
-                    }
-                    _ => break,
-                }
-            }
-            Ok(shown)
-        })
-        .await
+        compute(is_costly, move || decode_records(selected, embedding)).await
     }
 
     /// The schema that a key or value names, if the format has schemas.
@@ -378,6 +359,41 @@ impl Schemas {
         self.recent.push((id, subject, Arc::clone(&schema)));
         Ok(Some(schema))
     }
+}
+
+/// A record with the schemas of its key and of its value.
+type RecordWithSchemas = (ConsumerRecord, Option<Arc<Schema>>, Option<Arc<Schema>>);
+
+/// Decodes records until one fails or their JSON reaches [`RESPONSE_JSON_BYTES_MAX`]. Only the first one's failure is an
+/// error.
+fn decode_records(
+    records: Vec<RecordWithSchemas>,
+    embedding: Embedding,
+) -> Result<Vec<ConsumedRecord>> {
+    // One budget for the whole response, because a short record may become much JSON.
+    let mut budget = Budget::new(8 * ANSWER_BYTES_MAX);
+    let (mut decoded, mut json_bytes) = (Vec::new(), 0);
+    for (record, key, value) in records {
+        let key = RecordSide::Key.decode(&record, embedding, key, &mut budget);
+        let value = RecordSide::Value.decode(&record, embedding, value, &mut budget);
+        let (key, value) = match (key, value) {
+            (Ok(key), Ok(value)) => (key, value),
+            (Err(refusal), _) | (_, Err(refusal)) if decoded.is_empty() => return Err(refusal),
+            _ => break,
+        };
+        json_bytes += key.get().len() + value.get().len();
+        decoded.push(ConsumedRecord {
+            topic: record.topic.to_string(),
+            key,
+            value,
+            partition: record.partition,
+            offset: record.offset,
+        });
+        if json_bytes >= RESPONSE_JSON_BYTES_MAX {
+            break;
+        }
+    }
+    Ok(decoded)
 }
 
 /// Removes the `:.context:` with which a subject may begin.
@@ -466,5 +482,33 @@ impl RecordSide {
                 ),
             )
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_response_ends_when_small_records_have_become_much_json() {
+        let field = json!({ "name": "f".repeat(RESPONSE_JSON_BYTES_MAX / 64), "type": "null" });
+        let schema = json!({ "type": "record", "name": "R", "fields": [field] });
+        let schema = Arc::new(Schema::parse(Format::Avro, &schema.to_string(), &[]).unwrap());
+        let record = ConsumerRecord {
+            topic: "t".into(),
+            partition: 0,
+            offset: 0,
+            leader_epoch: 0,
+            timestamp_ms: 0,
+            is_log_append_time: false,
+            key: None,
+            value: Some(SchemaId::prefix(1).into()),
+            headers: Vec::new(),
+            producer_id: -1,
+            producer_epoch: -1,
+        };
+        let records = vec![(record, None, Some(schema)); 100];
+        let decoded = decode_records(records, Embedding::Schema(Format::Avro));
+        assert_eq!(decoded.ok().map(|records| records.len()), Some(64));
     }
 }
