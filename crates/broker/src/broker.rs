@@ -24,7 +24,6 @@ use crate::background::{Background, housekeeping};
 use crate::broker_metrics::Scrape;
 use crate::broker_metrics::lag::{self, OwnEnds};
 use crate::coordinators::group::MovedGroups;
-use crate::coordinators::transaction;
 use crate::error::BrokerError;
 use crate::executor::threads::join;
 use crate::executor::workers::run_blocking;
@@ -35,6 +34,7 @@ use crate::lifecycle::signs::Signs;
 use crate::lifecycle::{listeners, registration};
 use crate::observer::Observer;
 use crate::replica;
+use crate::schema_registry;
 use crate::stage::Stage;
 use crate::state::{BrokerOptions, BrokerState};
 
@@ -191,14 +191,20 @@ impl Broker {
             state.timers.run(stop).await;
             Ok(())
         });
-        let (state, stop) = (Arc::clone(&self.state), self.stop_tasks.clone());
-        self.spawn("groups' timer", async move {
-            state.groups.run(stop).await;
-            Ok(())
-        });
-        let coordinating = transaction::run(Arc::clone(&self.state), self.stop_tasks.clone());
-        self.spawn("transactions", async move {
-            coordinating.await;
+        for coordinator in self.state.coordinators.clone() {
+            let name = coordinator.topic().name;
+            let running = coordinator.run(Arc::clone(&self.state), self.stop_tasks.clone());
+            self.spawn(name, async move {
+                running.await;
+                Ok(())
+            });
+        }
+        let unloading = schema_registry::unload_on_resignation(
+            Arc::clone(&self.state),
+            self.stop_tasks.clone(),
+        );
+        self.spawn("schema registry", async move {
+            unloading.await;
             Ok(())
         });
         let measuring = lag::keep_history(Arc::clone(&self.state), self.stop_tasks.clone());
@@ -338,8 +344,9 @@ impl Broker {
     /// # Cancel safety
     /// Dropping the future stops the broker without goodbye.
     pub async fn shutdown_within(mut self, patience: Duration) {
-        self.state.groups.shards.close();
-        self.state.transactions.shards.close();
+        for coordinator in &self.state.coordinators {
+            coordinator.close();
+        }
         let is_replaced = matches!(&*self.failure.borrow(), Some(BrokerError::Register(_)));
         if self.state.config.sessions.controlled_shutdown_enable && !is_replaced {
             self.stage.send_replace(Stage::HandingOver);
@@ -388,7 +395,7 @@ fn close(state: &BrokerState, background: Option<&Background>) {
     threads.extend(state.client_workers.stop());
     threads.extend(state.lister.stop());
     threads.extend(state.compressors.stop());
-    threads.extend(state.schema_host.thread.stop());
+    threads.extend(state.schema_registry.thread.stop());
     threads.extend(state.validator.stop());
     threads.extend(state.subscriptions.reader.stop());
     join(threads, &state.log_dirs);

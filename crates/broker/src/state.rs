@@ -22,10 +22,10 @@ use crate::access::audit_log::AuditLog;
 use crate::auto_create::AutoCreate;
 use crate::broker_metrics::BrokerMetrics;
 use crate::broker_metrics::subscriptions::Subscriptions;
-use crate::coordinators::group::Groups;
+use crate::coordinators::group::GroupCoordinator;
 use crate::coordinators::producer_ids::ProducerIds;
-use crate::coordinators::runtime::Surroundings;
-use crate::coordinators::transaction::Transactions;
+use crate::coordinators::runtime::{AnyCoordinator, CoordinatorDeps};
+use crate::coordinators::transaction::TransactionCoordinator;
 use crate::executor::timers::Timers;
 use crate::executor::workers::Workers;
 use crate::fetch_session::response_budget::ResponseBudget;
@@ -44,7 +44,7 @@ use crate::peers::Peers;
 use crate::quota::ClientQuotaManager;
 use crate::replica::Replication;
 use crate::replica::recovery::BrokerRecovery;
-use crate::schema_registry::SchemaHost;
+use crate::schema_registry::SchemaRegistryLeader;
 use crate::schema_registry::validation::Validator;
 
 /// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
@@ -116,10 +116,13 @@ pub(crate) struct BrokerState {
     pub(crate) disk_space: Arc<DiskSpace>,
     pub(crate) events: Arc<Recorder>,
     pub(crate) recently_lost: RecentlyLost,
-    pub(crate) groups: Arc<Groups>,
-    pub(crate) transactions: Arc<Transactions>,
+    /// Every coordinator, for what the broker does with all of them alike.
+    pub(crate) coordinators: Vec<Arc<dyn AnyCoordinator>>,
+    pub(crate) coordinator_deps: CoordinatorDeps,
+    pub(crate) groups: Arc<GroupCoordinator>,
+    pub(crate) transactions: TransactionCoordinator,
     pub(crate) peers: Peers,
-    pub(crate) schema_host: SchemaHost,
+    pub(crate) schema_registry: SchemaRegistryLeader,
     pub(crate) validator: Validator,
     /// Recompress produced batches for topics with a custom compression level.
     pub(crate) compressors: Workers,
@@ -156,16 +159,21 @@ impl BrokerState {
         let threads_max = WORKER_THREADS_PER_DISK * options.log_dirs.directory_count();
         let threads_max = threads_max.min(WORKER_THREADS_MAX);
         let workers = Arc::new(Workers::new("worker", threads_max, WORKER_JOBS_MAX));
-        let broker = Surroundings {
+        let coordinator_deps = CoordinatorDeps {
+            config: Arc::clone(&options.config),
             clock: Arc::clone(&options.clock),
             metadata_cache: Arc::clone(&metadata_cache),
             lease: Arc::clone(&lease),
             workers: Arc::clone(&workers),
         };
         let producer_ids = Arc::new(ProducerIds::new());
+        let groups = GroupCoordinator::new(&coordinator_deps, options.dialler.clone());
         let transactions =
-            Transactions::new(&options.config, broker.clone(), Arc::clone(&producer_ids));
-        let groups = Groups::new(Arc::clone(&options.config), broker, options.dialler.clone());
+            TransactionCoordinator::new(&coordinator_deps, Arc::clone(&producer_ids));
+        let coordinators: Vec<Arc<dyn AnyCoordinator>> = vec![
+            Arc::clone(&groups.runtime) as _,
+            Arc::clone(&transactions.runtime) as _,
+        ];
         let subscriptions = Subscriptions::new(
             &options.config.client_telemetry,
             &options.clock,
@@ -175,6 +183,8 @@ impl BrokerState {
         options.metrics.add(clients);
         Arc::new(Self {
             subscriptions,
+            coordinators,
+            coordinator_deps,
             groups,
             transactions,
             peers: Peers::new(
@@ -182,7 +192,7 @@ impl BrokerState {
                 Arc::clone(&metadata_cache),
                 options.dialler.clone(),
             ),
-            schema_host: SchemaHost::default(),
+            schema_registry: SchemaRegistryLeader::default(),
             validator: Validator::default(),
             compressors: Workers::new("compressor", COMPRESSOR_THREADS_MAX, WORKER_JOBS_MAX),
             has_custom_compression_level: AtomicBool::new(false),

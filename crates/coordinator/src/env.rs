@@ -1,29 +1,16 @@
 //! What a decision may look at, and where it puts what follows from it.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use metadata::MetadataImage;
 use protocol::Str;
-use types::{TimestampMs, Uuid};
+use types::Uuid;
 
 use crate::record::{GroupId, Record};
-use crate::request::Answer;
+use crate::request::GroupResponse;
+use crate::runtime::{CoordinatorTime, RequestId};
 use crate::settings::Settings;
 use crate::timers::Timers;
-
-/// A request that waits for its answer. The caller chooses the numbers and never uses one twice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Token(pub u64);
-
-/// What time it is, on both clocks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Now {
-    /// Time since an arbitrary start; never decreases. For every timeout.
-    pub monotonic: Duration,
-    /// Milliseconds since 1970; may jump. For what is written down.
-    pub wall_ms: TimestampMs,
-}
 
 /// Who sent a request.
 #[derive(Clone, Debug)]
@@ -54,7 +41,7 @@ pub struct Call<'a> {
     /// Who asks.
     pub caller: &'a Caller,
     /// Names the request for its answer.
-    pub token: Token,
+    pub token: RequestId,
 }
 
 /// Who commits or fetches offsets, as the request says.
@@ -79,22 +66,11 @@ impl Committer<'_> {
     }
 }
 
-/// What a step may look at: the same for all groups.
-#[derive(Clone, Copy, Debug)]
-pub struct Context<'a> {
-    /// What time it is.
-    pub now: Now,
-    /// What the cluster has decided: topics, their partitions and racks, configs of groups.
-    pub image: &'a MetadataImage,
-    /// The broker's configuration.
-    pub settings: &'a Settings,
-}
-
 /// What one group sees of a step.
 #[derive(Debug)]
 pub struct Env<'a> {
     /// What time it is.
-    pub now: Now,
+    pub now: CoordinatorTime,
     /// What the cluster has decided.
     pub image: &'a MetadataImage,
     /// The broker's configuration.
@@ -110,7 +86,7 @@ pub struct Env<'a> {
 #[derive(Debug, Default)]
 pub struct Out {
     pub(crate) records: Vec<Record>,
-    pub(crate) answers: Vec<(GroupId, Token, Answer)>,
+    pub(crate) answers: Vec<(GroupId, RequestId, GroupResponse)>,
 }
 
 impl Out {
@@ -120,7 +96,7 @@ impl Out {
     }
 
     /// The answer to a request, of this step or of an earlier one, that concerns `group`.
-    pub fn answer(&mut self, group: &GroupId, token: Token, answer: Answer) {
+    pub fn answer(&mut self, group: &GroupId, token: RequestId, answer: GroupResponse) {
         self.answers.push((Arc::clone(group), token, answer));
     }
 }

@@ -21,17 +21,14 @@ use bytes::{BufMut, Bytes, BytesMut};
 use protocol::records::Outcome;
 use types::{PartitionIndex, ProducerId};
 
-use crate::entries::Entry;
-use crate::place::Places;
+use crate::partitioner::GroupPartitioner;
 use crate::record::Record;
-
-/// Key and value of a record; `None` for a tombstone.
-pub type KeyAndValue = (Bytes, Option<Bytes>);
+use crate::runtime::{KeyAndValue, ReplayEntry};
 
 /// Gathers, from the log of the former partition, the newest record of each key of the groups that moved to another.
 #[derive(Debug)]
 pub struct Moved {
-    places: Places,
+    partitioner: GroupPartitioner,
     to: PartitionIndex,
     newest: HashMap<Bytes, (usize, Option<Bytes>)>,
     /// What producers wrote in transactions whose end was not read yet: the log may be Kafka's own.
@@ -42,9 +39,9 @@ pub struct Moved {
 impl Moved {
     /// For the groups that belong to `to` now.
     #[must_use]
-    pub fn new(places: Places, to: PartitionIndex) -> Self {
+    pub fn new(partitioner: GroupPartitioner, to: PartitionIndex) -> Self {
         Self {
-            places,
+            partitioner,
             to,
             newest: HashMap::new(),
             open: HashMap::new(),
@@ -53,19 +50,19 @@ impl Moved {
     }
 
     /// The next entry of the log. One that cannot be read is passed over, as it is when the log is loaded.
-    pub fn read(&mut self, entry: Entry<'_>) {
+    pub fn read(&mut self, entry: ReplayEntry<'_>) {
         match entry {
-            Entry::Record(key, value) => {
+            ReplayEntry::Record(key, value) => {
                 if let Some((position, record)) = self.take(key, value) {
                     self.keep(position, record);
                 }
             }
-            Entry::Pending(producer, key, value) => {
+            ReplayEntry::Pending(producer, key, value) => {
                 if let Some(taken) = self.take(key, value) {
                     self.open.entry(producer).or_default().push(taken);
                 }
             }
-            Entry::Marker(producer, outcome) => {
+            ReplayEntry::Marker(producer, outcome) => {
                 let written = self.open.remove(&producer);
                 for (position, record) in written
                     .filter(|_| outcome == Outcome::Commit)
@@ -81,7 +78,7 @@ impl Moved {
     fn take(&mut self, key: &Bytes, value: Option<&Bytes>) -> Option<(usize, KeyAndValue)> {
         let record = Record::decode(key, value).ok()??;
         let group = record.group();
-        if !self.places.has_moved(group) || self.places.partition_of(group) != self.to {
+        if !self.partitioner.has_moved(group) || self.partitioner.partition_of(group) != self.to {
             return None;
         }
         self.count += 1;

@@ -1,14 +1,13 @@
-//! Groups and their committed offsets as pure state machines: decide and replay. Transactions are in [`transaction`].
+//! The group coordinator and the transaction coordinator as pure state machines, and the [`runtime`] that they share.
 //!
-//! A [`Shard`] is one partition of `__consumer_offsets`: all groups whose ids hash to it. Requests, timers
-//! and changes of the cluster's topics go in; records to append and answers to send come out. What the
-//! records say changes the state only when they are replayed, by the same function whether they were just
-//! appended or are read back after a failover.
+//! A [`GroupShard`] holds all groups whose ids hash to one partition of `__consumer_offsets`. It turns requests, timers
+//! and metadata changes into records and responses. A record changes the state only when it is replayed, by the same
+//! function after an append and after a failover. Transactions are in [`transaction`].
 //!
 //! ```text
-//!                    records ──▶ the partition's log ──▶ replay
-//!  request ─▶ decide                                       │
-//!                    answer  ──▶ gate: waits until the high watermark covers what the group wrote ──▶
+//!                    records  ──▶ the partition's log ──▶ replay
+//!  request ─▶ decide                                        │
+//!                    response ──▶ deferred until the high watermark covers the group's records ──▶
 //! ```
 //!
 //! Refuses to know: sockets, storage, threads, clocks, randomness.
@@ -17,7 +16,7 @@
 //!
 //! - What a group promised (offsets, epochs, assignments) is what its records say; waiting requests, timers
 //!   and ids handed out live in memory only, and their loss costs a rejoin at most.
-//! - An answer leaves only when nothing it says can be lost any more, reads included.
+//! - A response is sent only when everything that it reports is committed. This includes reads.
 //! - Nothing is answered from a log that was not read up to its committed end.
 //! - In one generation or epoch a partition belongs to at most one member.
 
@@ -26,18 +25,15 @@ mod by_topic;
 mod classic;
 mod consumer;
 mod emptiness;
-mod entries;
 mod env;
-mod gate;
 mod group;
 pub mod handover;
-pub mod host;
-mod loader;
 mod offsets;
-mod place;
+mod partitioner;
 mod record;
 mod records;
 mod request;
+pub mod runtime;
 mod settings;
 mod shard;
 mod standing;
@@ -46,16 +42,14 @@ pub mod transaction;
 
 pub use by_topic::by_topic;
 pub use emptiness::Emptiness;
-pub use entries::{Entry, read_entries};
-pub use env::{Call, Caller, Committer, Context, Env, Now, Out, Token, TopicFilter};
+pub use env::{Call, Caller, Committer, Env, Out, TopicFilter};
 pub use group::Group;
-pub use loader::Loader;
 pub use offsets::Offsets;
-pub use place::{OFFSETS_TOPIC, Places};
+pub use partitioner::{GroupPartitioner, OFFSETS_TOPIC};
 pub use record::{ConsumerPart, GroupId, Mode, Record};
 pub use records::RecordError;
-pub use request::{Answer, Request};
+pub use request::{GroupResponse, Request};
 pub use settings::{Choice, MigrationPolicy, Settings};
-pub use shard::Shard;
+pub use shard::GroupShard;
 pub use standing::{Position, Standing};
 pub use timers::{TimerKey, TimerKind, Timers};

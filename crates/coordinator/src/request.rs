@@ -61,7 +61,7 @@ pub enum Request {
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
+pub enum GroupResponse {
     /// To [`Request::Join`].
     Join(JoinGroupResponse),
     /// To [`Request::Sync`].
@@ -121,51 +121,55 @@ impl Request {
 
     /// The answer that says only why there is none.
     #[must_use]
-    pub fn refused(&self, code: ErrorCode) -> Answer {
+    pub fn refused(&self, code: ErrorCode) -> GroupResponse {
         let error_code = code.to_wire();
         match self {
-            Self::Join(request) => Answer::Join(join_refused(request, error_code)),
-            Self::Sync(_) => Answer::Sync(SyncGroupResponse {
+            Self::Join(request) => GroupResponse::Join(join_refused(request, error_code)),
+            Self::Sync(_) => GroupResponse::Sync(SyncGroupResponse {
                 error_code,
                 ..SyncGroupResponse::default()
             }),
-            Self::Heartbeat(_) => Answer::Heartbeat(HeartbeatResponse {
+            Self::Heartbeat(_) => GroupResponse::Heartbeat(HeartbeatResponse {
                 error_code,
                 ..HeartbeatResponse::default()
             }),
-            Self::Leave(_) => Answer::Leave(LeaveGroupResponse {
+            Self::Leave(_) => GroupResponse::Leave(LeaveGroupResponse {
                 error_code,
                 ..LeaveGroupResponse::default()
             }),
             Self::ConsumerHeartbeat(_) => {
-                Answer::ConsumerHeartbeat(ConsumerGroupHeartbeatResponse {
+                GroupResponse::ConsumerHeartbeat(ConsumerGroupHeartbeatResponse {
                     error_code,
                     ..ConsumerGroupHeartbeatResponse::default()
                 })
             }
             Self::OffsetCommit(commit) | Self::TxnOffsetCommit { commit, .. } => {
-                Answer::OffsetCommit(commit_refused(commit, error_code))
+                GroupResponse::OffsetCommit(commit_refused(commit, error_code))
             }
-            Self::OffsetFetch { group, .. } => Answer::OffsetFetch(OffsetFetchResponseGroup {
-                group_id: group.group_id.clone(),
-                error_code,
-                ..OffsetFetchResponseGroup::default()
-            }),
-            Self::OffsetDelete(_) => Answer::OffsetDelete(OffsetDeleteResponse {
+            Self::OffsetFetch { group, .. } => {
+                GroupResponse::OffsetFetch(OffsetFetchResponseGroup {
+                    group_id: group.group_id.clone(),
+                    error_code,
+                    ..OffsetFetchResponseGroup::default()
+                })
+            }
+            Self::OffsetDelete(_) => GroupResponse::OffsetDelete(OffsetDeleteResponse {
                 error_code,
                 ..OffsetDeleteResponse::default()
             }),
-            Self::Delete(_) => Answer::Delete(code),
-            Self::Describe(group) => Answer::Describe(DescribedGroup {
+            Self::Delete(_) => GroupResponse::Delete(code),
+            Self::Describe(group) => GroupResponse::Describe(DescribedGroup {
                 error_code,
                 group_id: group.clone(),
                 ..DescribedGroup::default()
             }),
-            Self::ConsumerDescribe(group) => Answer::ConsumerDescribe(ConsumerDescribedGroup {
-                error_code,
-                group_id: group.clone(),
-                ..ConsumerDescribedGroup::default()
-            }),
+            Self::ConsumerDescribe(group) => {
+                GroupResponse::ConsumerDescribe(ConsumerDescribedGroup {
+                    error_code,
+                    group_id: group.clone(),
+                    ..ConsumerDescribedGroup::default()
+                })
+            }
         }
     }
 }
@@ -206,7 +210,7 @@ fn commit_refused(request: &OffsetCommitRequest, error_code: i16) -> OffsetCommi
     }
 }
 
-impl Answer {
+impl GroupResponse {
     /// The same answer with the news that it is not certain: what it says had been decided, but was not
     /// on enough replicas in time. Errors that it held already stay.
     #[must_use]

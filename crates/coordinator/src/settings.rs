@@ -70,6 +70,11 @@ pub struct Settings {
     pub offsets_retention_check_interval: Duration,
     /// Largest batch, in bytes, that one step may write. Larger ones are refused before they are decided.
     pub batch_bytes_max: usize,
+    /// How long timers stay paused after the partition has become writable again. Members could not be served until
+    /// then, and need this time to send a heartbeat.
+    pub pause_grace: Duration,
+    /// How often a paused shard checks whether its partition is writable.
+    pub pause_poll_interval: Duration,
 }
 
 impl Default for Settings {
@@ -101,6 +106,8 @@ impl Default for Settings {
             offsets_retention: Duration::from_hours(24 * 7),
             offsets_retention_check_interval: Duration::from_mins(10),
             batch_bytes_max: 16 * 1024 * 1024,
+            pause_grace: Duration::from_secs(5),
+            pause_poll_interval: Duration::from_millis(200),
         }
     }
 }

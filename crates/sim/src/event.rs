@@ -91,14 +91,10 @@ pub enum Timer {
     Exit,
     /// A machine that was given up can be reached again.
     Back,
-    /// A broker that began to lead in that epoch has read the groups' log, up to there.
-    Load(Key, LeaderEpoch, Offset),
-    /// A broker looks at the deadlines of groups.
-    Groups(Key),
-    /// A broker that began to lead in that epoch has read the transactions' log, up to there.
-    LoadTransactions(Key, LeaderEpoch, Offset),
-    /// A broker looks at the deadlines of transactions.
-    Transactions(Key),
+    /// A broker that was elected in that epoch has read a coordinator's log up to that offset.
+    ShardLoaded(Key, LeaderEpoch, Offset),
+    /// A deadline of a coordinator's shard may have come.
+    Shard(Key),
     /// A broker stops waiting for the answer to its call of that number.
     Unanswered(u64),
     /// A broker compacts its logs.

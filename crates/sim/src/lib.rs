@@ -13,6 +13,7 @@
 pub mod admin;
 pub mod broker;
 pub mod client;
+pub mod coordinators;
 pub mod draw;
 pub mod event;
 pub mod faults;

@@ -79,7 +79,7 @@ pub enum Message {
         /// The asker's number of the question.
         number: u64,
         /// What the group says.
-        answer: Box<coordinator::Answer>,
+        answer: Box<coordinator::GroupResponse>,
     },
     /// Broker to client.
     Fetched {

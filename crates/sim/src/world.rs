@@ -199,12 +199,8 @@ impl World {
             Timer::Sync(key) => self.on_sync(node, key),
             Timer::Exit => self.stop_cleanly(node),
             Timer::Back => self.on_back(node),
-            Timer::Load(key, epoch, end) => self.on_load(node, key, epoch, end),
-            Timer::Groups(key) => self.on_groups_timer(node, key),
-            Timer::LoadTransactions(key, epoch, end) => {
-                self.on_transactions_read(node, key, epoch, end);
-            }
-            Timer::Transactions(key) => self.on_transactions_timer(node, key),
+            Timer::ShardLoaded(key, epoch, end) => self.on_shard_loaded(node, key, epoch, end),
+            Timer::Shard(key) => self.on_shard_timer(node, key),
             Timer::Unanswered(number) => self.on_broker_reply(node, number, None),
             Timer::Clean => self.on_clean(node),
             Timer::Tick => self.on_tick(node),

@@ -6,8 +6,7 @@ use protocol::{ApiKey, Str};
 
 use super::Ctx;
 use crate::auto_create::{self, VERSION};
-use crate::coordinators::group::OFFSETS_TOPIC;
-use crate::coordinators::transaction::TRANSACTIONS_TOPIC;
+use crate::coordinators::runtime::CoordinatorTopic;
 
 /// Sets the creation of these topics going, on behalf of the client that asked for them.
 pub(super) fn start(ctx: &Ctx<'_>, names: Vec<Str>) {
@@ -46,44 +45,24 @@ fn counts(config: &ServerConfig) -> (i32, i16) {
     )
 }
 
-/// Sets the creation of the topic that keeps groups and their offsets going.
-pub(super) fn start_offsets_topic(ctx: &Ctx<'_>) {
-    let offsets = &ctx.state.config.offsets;
-    let (partition_count, segment_bytes) = (
-        offsets.offsets_topic_num_partitions,
-        offsets.offsets_topic_segment_bytes,
-    );
-    start_internal(ctx, OFFSETS_TOPIC, partition_count, segment_bytes);
-}
-
-/// The same for the topic that keeps transactional ids.
-pub(super) fn start_transactions_topic(ctx: &Ctx<'_>) {
-    let config = &ctx.state.config.transactions;
-    let (partition_count, segment_bytes) = (
-        config.transaction_state_log_num_partitions,
-        config.transaction_state_log_segment_bytes,
-    );
-    start_internal(ctx, TRANSACTIONS_TOPIC, partition_count, segment_bytes);
-}
-
-/// A coordinator's topic has few replicas in a small cluster; the controller adds more as brokers join.
-fn start_internal(ctx: &Ctx<'_>, name: &'static str, num_partitions: i32, segment_bytes: i32) {
+/// Starts to create a coordinator's topic. It has few replicas in a small cluster, and the controller adds more as brokers join.
+pub(super) fn start_internal(ctx: &Ctx<'_>, topic: &CoordinatorTopic) {
     let config = |name, value: &str| CreatableTopicConfig {
         name: Str::from_static(name),
         value: Some(value.into()),
     };
     let creatable = |name: &Str| CreatableTopic {
         name: name.clone(),
-        num_partitions,
+        num_partitions: topic.partition_count,
         replication_factor: -1,
         configs: vec![
             config("cleanup.policy", "compact"),
             config("compression.type", "producer"),
-            config("segment.bytes", &segment_bytes.to_string()),
+            config("segment.bytes", &topic.segment_bytes.to_string()),
         ],
         ..CreatableTopic::default()
     };
-    let names = vec![Str::from_static(name)];
+    let names = vec![Str::from_static(topic.name)];
     begin(ctx, names, By::Broker, creatable);
 }
 

@@ -1,17 +1,15 @@
-//! `FindCoordinator` (10): who coordinates a group or a transaction.
+//! `FindCoordinator` (10): the broker that coordinates a group or a transactional id.
 //!
-//! A group's coordinator is the leader of its partition of `__consumer_offsets`, a transactional id's that of its
-//! partition of `__transaction_state`. Each topic is created when it is first needed. In a cluster that has no
-//! transactions yet, the broker that is asked names itself, and then refuses the id (see [`super::transaction`]).
+//! That is the leader of the key's partition in the coordinator's topic, which is created when it is first needed. If the
+//! cluster's feature level does not allow transactions yet, the broker names itself and later rejects the id (see
+//! [`super::transaction`]).
 //!
 //! A client asks most urgently when its coordinator has just died, and before the controller has
 //! decided: the answer then waits for the controller's word (see [`crate::metadata_cache::recently_lost`]).
 
 use std::sync::Arc;
 
-use coordinator::transaction::{self, TRANSACTIONS_TOPIC};
 use metadata::MetadataImage;
-use metadata::feature::RaudalVersion;
 use net::server::Reply;
 use protocol::Str;
 use protocol::messages::find_coordinator::{
@@ -21,74 +19,60 @@ use security::acl::{Operation, ResourceKind};
 use tokio::time::Instant;
 use types::{ErrorCode, NodeId};
 
-use super::transaction::are_served;
 use super::view::{Address, View};
 use super::{Ctx, auto_create};
 use crate::access::ClientIdentity;
-use crate::coordinators::group::{OFFSETS_TOPIC, partition_of};
+use crate::coordinators::runtime::CoordinatorTopic;
 use crate::state::BrokerState;
 
 /// Since which version an answer names many coordinators.
 const FIRST_VERSION_WITH_BATCHES: i16 = 4;
 
-/// Types of keys.
-const GROUP: i8 = 0;
-const TRANSACTION: i8 = 1;
-
 pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
-    let asked = Asked {
+    let mut topics = ctx
+        .state
+        .coordinators
+        .iter()
+        .map(|coordinator| *coordinator.topic());
+    let lookup = CoordinatorLookup {
+        topic: topics.find(|topic| topic.key_type == request.key_type),
         request,
         listener: Arc::clone(&ctx.connection.listener),
         version: ctx.version(),
         identity: ClientIdentity::of(ctx.connection),
     };
-    create_topic_if_needed(ctx, &asked);
+    create_topic_if_needed(ctx, &lookup);
     if ctx.state.recently_lost.may_answer_at_once(ctx.connection)
-        || !asked.is_about_others(ctx.state)
+        || !lookup.is_about_others(ctx.state)
     {
-        return ctx.respond(&asked.answer(ctx.state));
+        return ctx.respond(&lookup.respond(ctx.state));
     }
     let state = Arc::clone(ctx.state);
     let asked_at = Instant::now();
     ctx.respond_later(async move {
-        let leaders = |image: &MetadataImage| asked.leaders(image);
+        let leaders = |image: &MetadataImage| lookup.leaders(image);
         state
             .recently_lost
             .wait_for_leaders(&state.metadata_cache, &*state.clock, asked_at, leaders)
             .await;
-        asked.answer(&state)
+        lookup.respond(&state)
     })
 }
 
-fn create_topic_if_needed(ctx: &Ctx<'_>, asked: &Asked) {
-    let is_needed = |topic, kind| {
-        let may_see = |key: &Str| ctx.may(Operation::Describe, kind, key);
-        ctx.image().topic(topic).is_none() && asked.keys().iter().any(may_see)
-    };
-    match asked.request.key_type {
-        GROUP if is_needed(OFFSETS_TOPIC, ResourceKind::Group) => {
-            auto_create::start_offsets_topic(ctx);
-        }
-        TRANSACTION
-            if are_served(ctx) && is_needed(TRANSACTIONS_TOPIC, ResourceKind::TransactionalId) =>
-        {
-            auto_create::start_transactions_topic(ctx);
-        }
-        _ => {}
+fn create_topic_if_needed(ctx: &Ctx<'_>, lookup: &CoordinatorLookup) {
+    if let Some(topic) = &lookup.topic
+        && ctx.image().topic(topic.name).is_none()
+        && (topic.is_enabled)(&ctx.image())
+        && (lookup.keys().iter()).any(|key| ctx.may(Operation::Describe, topic.resource_kind, key))
+    {
+        auto_create::start_internal(ctx, topic);
     }
 }
 
-/// The leader of the partition that keeps the key.
-fn leader_of(image: &MetadataImage, key_type: i8, key: &str) -> Option<NodeId> {
-    match key_type {
-        GROUP => partition_of(image, key)?.1.leader,
-        TRANSACTION => transaction::registration_of(image, key)?.leader,
-        _ => None,
-    }
-}
-
-/// A question, and who asks.
-struct Asked {
+/// A request with what is needed to respond to it later.
+struct CoordinatorLookup {
+    /// `None` for an unknown key type.
+    topic: Option<CoordinatorTopic>,
     request: FindCoordinatorRequest,
     /// The listener's name.
     listener: Arc<str>,
@@ -96,10 +80,10 @@ struct Asked {
     identity: ClientIdentity,
 }
 
-/// What is answered for one key.
-type Found = Result<(NodeId, Address), ErrorCode>;
+/// The result for one key.
+type FoundCoordinator = Result<(NodeId, Address), ErrorCode>;
 
-impl Asked {
+impl CoordinatorLookup {
     fn keys(&self) -> &[Str] {
         if self.version < FIRST_VERSION_WITH_BATCHES {
             std::slice::from_ref(&self.request.key)
@@ -111,7 +95,7 @@ impl Asked {
     /// The leaders of the keys' partitions, where there are any.
     fn leaders(&self, image: &MetadataImage) -> Vec<NodeId> {
         let keys = self.keys().iter();
-        keys.filter_map(|key| leader_of(image, self.request.key_type, key))
+        keys.filter_map(|key| self.topic?.leader_for(image, key))
             .collect()
     }
 
@@ -122,36 +106,45 @@ impl Asked {
             .any(|leader| *leader != local)
     }
 
-    fn answer(&self, state: &BrokerState) -> FindCoordinatorResponse {
+    fn respond(&self, state: &BrokerState) -> FindCoordinatorResponse {
         let image = state.image();
         let view = View {
             image: &image,
             listener: &self.listener,
             guard: self.identity.guard(state, &image),
         };
-        response(view, &self.request, self.version, state.node_id())
+        response(
+            view,
+            self.topic,
+            &self.request,
+            self.version,
+            state.node_id(),
+        )
     }
 }
 
 fn response(
     view: View<'_>,
+    topic: Option<CoordinatorTopic>,
     request: &FindCoordinatorRequest,
     version: i16,
     local: NodeId,
 ) -> FindCoordinatorResponse {
     let may_see = |kind, key: &str| view.guard.may(Operation::Describe, kind, key);
-    let found = |key: &str| match request.key_type {
-        GROUP if !may_see(ResourceKind::Group, key) => Err(ErrorCode::GroupAuthorizationFailed),
-        TRANSACTION if !may_see(ResourceKind::TransactionalId, key) => {
-            Err(ErrorCode::TransactionalIdAuthorizationFailed)
+    let found = |key: &str| {
+        // Clients do not retry this code.
+        let topic = topic.ok_or(ErrorCode::InvalidRequest)?;
+        if !may_see(topic.resource_kind, key) {
+            return Err(match topic.resource_kind {
+                ResourceKind::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
+                _ => ErrorCode::GroupAuthorizationFailed,
+            });
         }
-        TRANSACTION if !RaudalVersion::of(view.image).has_transactions() => reachable(view, local),
-        GROUP | TRANSACTION => {
-            let leader = leader_of(view.image, request.key_type, key);
-            reachable(view, leader.ok_or(ErrorCode::CoordinatorNotAvailable)?)
+        if !(topic.is_enabled)(view.image) {
+            return reachable(view, local);
         }
-        // Those of share groups too, which there are not: the code is one that clients do not retry.
-        _ => Err(ErrorCode::InvalidRequest),
+        let leader = topic.leader_for(view.image, key);
+        reachable(view, leader.ok_or(ErrorCode::CoordinatorNotAvailable)?)
     };
     if version < FIRST_VERSION_WITH_BATCHES {
         return single(&found(&request.key), version);
@@ -164,13 +157,13 @@ fn response(
 }
 
 /// The broker, if it is in service and the client can reach it.
-fn reachable(view: View<'_>, node: NodeId) -> Found {
+fn reachable(view: View<'_>, node: NodeId) -> FoundCoordinator {
     let broker = view.image.broker(node).filter(|broker| !broker.fenced);
     let address = broker.and_then(|broker| view.address(broker));
     Ok((node, address.ok_or(ErrorCode::CoordinatorNotAvailable)?))
 }
 
-fn single(found: &Found, version: i16) -> FindCoordinatorResponse {
+fn single(found: &FoundCoordinator, version: i16) -> FindCoordinatorResponse {
     let (node_id, host, port, code) = parts(found);
     FindCoordinatorResponse {
         error_code: code.to_wire(),
@@ -182,7 +175,7 @@ fn single(found: &Found, version: i16) -> FindCoordinatorResponse {
     }
 }
 
-fn entry(key: Str, found: Found) -> Coordinator {
+fn entry(key: Str, found: FoundCoordinator) -> Coordinator {
     let (node_id, host, port, code) = parts(&found);
     Coordinator {
         key,
@@ -197,7 +190,7 @@ fn entry(key: Str, found: Found) -> Coordinator {
     }
 }
 
-fn parts(found: &Found) -> (i32, Str, i32, ErrorCode) {
+fn parts(found: &FoundCoordinator) -> (i32, Str, i32, ErrorCode) {
     match found {
         Ok((node, address)) => (node.0, address.host.clone(), address.port, ErrorCode::None),
         Err(code) => (NodeId::NONE.0, Str::new(), -1, *code),
@@ -221,6 +214,8 @@ mod tests {
 
     use super::*;
     use crate::api::testing;
+    use crate::coordinators::group::{self, KEY_TYPE as GROUP, OFFSETS_TOPIC};
+    use crate::coordinators::transaction::{self, KEY_TYPE as TRANSACTION};
 
     /// Two partitions, one led by broker 1, one without a leader. "hello" belongs to the first one, "a" to the other.
     fn with_groups() -> MetadataImage {
@@ -260,7 +255,10 @@ mod tests {
             listener: "PLAINTEXT",
             guard: security::acl::Guard::OPEN,
         };
-        let response = response(view, &request, version, NodeId(1));
+        let config = crate::tests::server_config(&[]);
+        let mut topics = [group::topic(&config), transaction::topic(&config)].into_iter();
+        let topic = topics.find(|topic| topic.key_type == key_type);
+        let response = response(view, topic, &request, version, NodeId(1));
         testing::encode(&response, version);
         response
     }

@@ -1,4 +1,4 @@
-//! Requests to groups: handed to the group's coordinator on this broker, and its answer handed back.
+//! Passes requests to the group coordinator on this broker, and encodes its responses.
 //!
 //! One file per API below; what they share is here. The decisions are made in the crate `coordinator`.
 
@@ -15,7 +15,7 @@ pub(super) mod txn_offset_commit;
 
 use std::collections::HashSet;
 
-use coordinator::{Answer, Caller, Request};
+use coordinator::{Caller, GroupResponse, Request};
 use metadata::MetadataImage;
 use metadata::feature::GROUP_VERSION;
 use net::server::Reply;
@@ -25,16 +25,16 @@ use types::{ErrorCode, Uuid};
 
 use super::Ctx;
 use crate::access;
-use crate::coordinators::group::Asked;
+use crate::coordinators::group::GroupReply;
 use crate::partition::VerificationGuard;
 
-/// Asks one group.
-fn ask(ctx: &Ctx<'_>, request: &Request) -> Asked {
-    ask_with(ctx, request, VerificationGuard::UNASKED)
+/// Passes a request to its group.
+fn handle_one(ctx: &Ctx<'_>, request: &Request) -> GroupReply {
+    handle_verified(ctx, request, VerificationGuard::UNASKED)
 }
 
-/// The guard is for offsets in a transaction.
-fn ask_with(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> Asked {
+/// Authorizes the request and passes it to its group. The guard is needed for offsets in a transaction.
+fn handle_verified(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> GroupReply {
     let operation = match request {
         Request::OffsetFetch { .. } | Request::Describe(_) | Request::ConsumerDescribe(_) => {
             Operation::Describe
@@ -43,7 +43,7 @@ fn ask_with(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> Asked
         _ => Operation::Read,
     };
     if !ctx.may(operation, ResourceKind::Group, request.group_id()) {
-        return Asked::Now(request.refused(ErrorCode::GroupAuthorizationFailed));
+        return GroupReply::Now(request.refused(ErrorCode::GroupAuthorizationFailed));
     }
     let caller = Caller {
         client_id: ctx.client_id().into(),
@@ -55,33 +55,33 @@ fn ask_with(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> Asked
             _ => None,
         },
     };
-    ctx.state.groups.ask(&caller, request, guard)
+    ctx.state.groups.handle(&caller, request, guard)
 }
 
-/// Asks one group, whose answer becomes the response. `finish` takes the answer apart; `None` is a
-/// mistake of ours, and ends the connection.
+/// Passes a request to its group. `finish` turns the group's response into the message. It returns `None` for a
+/// response of another kind, which is a bug and closes the connection.
 fn respond<M: Message>(
     ctx: &Ctx<'_>,
     request: &Request,
-    finish: impl FnOnce(Answer) -> Option<M> + Send + 'static,
+    finish: impl FnOnce(GroupResponse) -> Option<M> + Send + 'static,
 ) -> Reply {
-    respond_to(ctx, ask(ctx, request), finish)
+    respond_to(ctx, handle_one(ctx, request), finish)
 }
 
 fn respond_to<M: Message>(
     ctx: &Ctx<'_>,
-    asked: Asked,
-    finish: impl FnOnce(Answer) -> Option<M> + Send + 'static,
+    reply: GroupReply,
+    finish: impl FnOnce(GroupResponse) -> Option<M> + Send + 'static,
 ) -> Reply {
-    match asked {
-        Asked::Now(answer) => match finish(answer) {
+    match reply {
+        GroupReply::Now(response) => match finish(response) {
             Some(response) => ctx.respond(&response),
             None => Reply::Close("the group coordinator returned a response of the wrong type"),
         },
-        asked @ Asked::Later { .. } => {
+        reply @ GroupReply::Later { .. } => {
             let responder = ctx.responder();
             Reply::Later(Box::pin(async move {
-                let response = finish(asked.answer().await)?;
+                let response = finish(reply.response().await)?;
                 responder.encode(&response)
             }))
         }
@@ -92,9 +92,9 @@ fn respond_to<M: Message>(
 fn respond_after_others<M: Message>(
     ctx: &Ctx<'_>,
     request: &Request,
-    finish: impl FnOnce(Answer) -> Option<M> + Send + 'static,
+    finish: impl FnOnce(GroupResponse) -> Option<M> + Send + 'static,
 ) -> Reply {
-    /// The refusal that is kept ready, and the channel for the answer.
+    /// The refusal that is kept ready, and the channel for the response.
     const HELD_BYTES: usize = 1024;
     match respond(ctx, request, finish) {
         Reply::Later(answer) => Reply::Waiting {
@@ -105,39 +105,42 @@ fn respond_after_others<M: Message>(
     }
 }
 
-/// Groups in one request. A name of a few bytes becomes an answer of a few hundred.
+/// Groups in one request. A name of a few bytes becomes a response of a few hundred.
 const GROUPS_MAX: usize = 100_000;
 
-/// Asks many groups, whose answers become the response, in their order. A group that is named once more is
-/// refused there: its answer may be a million times as large as its name.
+/// Passes requests to many groups, and collects their responses in order. A repeated group is
+/// rejected: its response may be a million times as large as its name.
 fn respond_all<M: Message>(
     ctx: &Ctx<'_>,
     requests: impl ExactSizeIterator<Item = Request>,
-    finish: impl FnOnce(Vec<Answer>) -> M + Send + 'static,
+    finish: impl FnOnce(Vec<GroupResponse>) -> M + Send + 'static,
 ) -> Reply {
     if requests.len() > GROUPS_MAX {
         return Reply::Close("too many groups in one request");
     }
     let mut named: HashSet<Str> = HashSet::new();
-    let asked: Vec<Asked> = requests
+    let replies: Vec<GroupReply> = requests
         .map(|request| match named.insert(request.group_id().clone()) {
-            true => ask(ctx, &request),
-            false => Asked::Now(request.refused(ErrorCode::InvalidRequest)),
+            true => handle_one(ctx, &request),
+            false => GroupReply::Now(request.refused(ErrorCode::InvalidRequest)),
         })
         .collect();
-    if asked.iter().all(|asked| matches!(asked, Asked::Now(_))) {
-        let now = |asked| match asked {
-            Asked::Now(answer) => Some(answer),
-            Asked::Later { .. } => None,
+    if replies
+        .iter()
+        .all(|reply| matches!(reply, GroupReply::Now(_)))
+    {
+        let now = |reply| match reply {
+            GroupReply::Now(response) => Some(response),
+            GroupReply::Later { .. } => None,
         };
-        return ctx.respond(&finish(asked.into_iter().filter_map(now).collect()));
+        return ctx.respond(&finish(replies.into_iter().filter_map(now).collect()));
     }
     ctx.respond_later(async move {
-        let mut answers = Vec::with_capacity(asked.len());
-        for asked in asked {
-            answers.push(asked.answer().await);
+        let mut responses = Vec::with_capacity(replies.len());
+        for reply in replies {
+            responses.push(reply.response().await);
         }
-        finish(answers)
+        finish(responses)
     })
 }
 

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use coordinator::transaction::{Answer, Request};
+use coordinator::transaction::{Request, TransactionResponse};
 use metadata::feature::TRANSACTIONS_NEED;
 use net::server::Reply;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
@@ -44,12 +44,12 @@ fn transactional(ctx: &Ctx<'_>, id: &str, request: &InitProducerIdRequest) -> Re
         timeout_ms: request.transaction_timeout_ms,
         current: (current != ProducerIdAndEpoch::NONE).then_some(current),
     };
-    let asked = ctx.state.transactions.ask(id, init);
+    let asked = ctx.state.transactions.handle(id, init);
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     ctx.respond_later(async move {
         match asked.await {
-            Answer::Producer(producer) => granted(producer),
-            Answer::Refused(code) => InitProducerIdResponse {
+            TransactionResponse::Producer(producer) => granted(producer),
+            TransactionResponse::Refused(code) => InitProducerIdResponse {
                 error_code: to_wire(code, knows_fenced),
                 ..failed(code)
             },

@@ -53,18 +53,23 @@ impl BrokerState {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
         }
         if delta.features {
-            self.groups.shards.hold_loads();
+            for coordinator in &self.coordinators {
+                coordinator.hold_loads(true);
+            }
         }
         self.assign_partitions(&image, delta, &mut touched);
         self.apply_configs(&image, delta);
         let before = Arc::clone(&self.image());
         self.publish(image);
         if delta.features {
-            self.groups.shards.release_loads();
+            for coordinator in &self.coordinators {
+                coordinator.hold_loads(false);
+            }
         }
-        self.groups.on_image(delta);
         self.peers.forget(delta.brokers.keys());
-        self.transactions.on_image(delta);
+        for coordinator in &self.coordinators {
+            coordinator.on_image(delta);
+        }
         self.on_brokers(delta);
         for (topic_id, topic) in removed {
             self.remove_topic(*topic_id, &topic.name, &mut touched);
@@ -113,8 +118,9 @@ impl BrokerState {
     }
 
     fn tell_coordinators(&self, partition: &Arc<Partition>) {
-        self.groups.shards.on_assigned(partition);
-        self.transactions.shards.on_assigned(partition);
+        for coordinator in &self.coordinators {
+            coordinator.on_assigned(partition);
+        }
     }
 
     pub(super) fn assign_partition(

@@ -111,7 +111,7 @@ impl Partition {
             (true, None) => return Err(self.refuse(needs_all, AppendFailure::Transactional)),
         };
         let batch = ValidatedBatch::from(validated).with_origin(Origin::Producer(guard.admission));
-        self.append_batch(&batch, needs_all, guard.led_since)
+        self.append_batch(&batch, needs_all, guard.elected_epoch)
     }
 
     /// The error for a batch that failed validation. A broker that does not lead the partition may have judged by old
@@ -127,13 +127,13 @@ impl Partition {
         }
     }
 
-    /// Appends a batch that needs no further check; if `led_since` is known, only where this broker has led without
+    /// Appends a batch that needs no further check; if `elected_epoch` is known, only where this broker has led without
     /// a break since that epoch.
     pub(super) fn append_batch(
         &self,
         batch: &ValidatedBatch,
         needs_all: bool,
-        led_since: LeaderEpoch,
+        elected_epoch: LeaderEpoch,
     ) -> Result<Appended, AppendFailure> {
         let mut state = self.state.lock();
         if state.health.stands_aside {
@@ -145,7 +145,7 @@ impl Partition {
             Role::Stopped(_) => return Err(AppendFailure::Stopped),
         };
         let leader_epoch = leading.leader.leader_epoch();
-        if led_since.is_known() && led_since != leading.since() {
+        if elected_epoch.is_known() && elected_epoch != leading.since() {
             return Err(AppendFailure::NotLeader);
         }
         if needs_all && leading.leader.is_below_min_isr() {
@@ -291,18 +291,18 @@ pub(crate) enum MayNot {
 }
 
 impl Partition {
-    /// Registers the listener until the leadership that began at `led_since` ends. It replaces any earlier listener.
+    /// Registers the listener until the leadership that began at `elected_epoch` ends. It replaces any earlier listener.
     ///
     /// # Errors
     /// [`Denied`]: it does not lead, or began later.
     pub(crate) fn listen(
         &self,
-        led_since: LeaderEpoch,
+        elected_epoch: LeaderEpoch,
         listener: Arc<dyn HighWatermarkListener>,
     ) -> Result<Listening, Denied> {
         let mut state = self.state.lock();
         let leading = state.replica.leading();
-        let leading = leading.filter(|it| it.since() == led_since);
+        let leading = leading.filter(|it| it.since() == elected_epoch);
         let log_end_offset = leading.ok_or(Denied::NotLeader)?.leader.log_end_offset();
         state.listener = Some(listener);
         Ok(Listening {
@@ -312,7 +312,7 @@ impl Partition {
     }
 
     /// The epoch since which this broker leads the partition without a break, if it does.
-    pub(crate) fn led_since(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn elected_epoch(&self) -> Option<LeaderEpoch> {
         let state = self.state.lock();
         state.replica.leading().map(|it| it.since())
     }
@@ -321,7 +321,7 @@ impl Partition {
     ///
     /// # Errors
     /// Why not.
-    pub(crate) fn may_append(&self, led_since: LeaderEpoch) -> Result<(), MayNot> {
+    pub(crate) fn may_append(&self, elected_epoch: LeaderEpoch) -> Result<(), MayNot> {
         if self.shared.disk_space.is_full() {
             return Err(MayNot::NoRoom);
         }
@@ -329,7 +329,7 @@ impl Partition {
         let Some(leading) = state.replica.leading() else {
             return Err(MayNot::NotLeader);
         };
-        if leading.since() != led_since || state.health.stands_aside {
+        if leading.since() != elected_epoch || state.health.stands_aside {
             return Err(MayNot::NotLeader);
         }
         if leading.leader.is_below_min_isr() {
@@ -349,16 +349,16 @@ impl Partition {
     pub(crate) fn append_own(
         &self,
         batch: Batch,
-        led_since: LeaderEpoch,
+        elected_epoch: LeaderEpoch,
     ) -> Result<Appended, AppendFailure> {
-        self.append_from(Origin::default(), batch, led_since)
+        self.append_from(Origin::default(), batch, elected_epoch)
     }
 
     pub(super) fn append_from(
         &self,
         origin: Origin,
         batch: Batch,
-        led_since: LeaderEpoch,
+        elected_epoch: LeaderEpoch,
     ) -> Result<Appended, AppendFailure> {
         let validated = Validated {
             batch,
@@ -367,7 +367,7 @@ impl Partition {
         self.append_batch(
             &ValidatedBatch::from(validated).with_origin(origin),
             true,
-            led_since,
+            elected_epoch,
         )
     }
 }

@@ -17,7 +17,7 @@ use super::produce::{AppendFailure, Appended};
 /// The state of a partition when its verification began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct UnverifiedPartition {
-    led_since: LeaderEpoch,
+    elected_epoch: LeaderEpoch,
     log_end_offset: Offset,
     /// The epoch in the producer's last marker here. An older coordinator may think that this transaction is still open.
     pub(crate) coordinator_epoch: LeaderEpoch,
@@ -32,7 +32,7 @@ impl UnverifiedPartition {
                 asked_at,
                 bumps_epoch,
             },
-            led_since: self.led_since,
+            elected_epoch: self.elected_epoch,
         }
     }
 }
@@ -42,25 +42,25 @@ impl UnverifiedPartition {
 pub(crate) struct VerificationGuard {
     pub(super) admission: Admission,
     /// The guard is valid only if this broker has led without a break since this epoch. `NONE` sets no condition.
-    pub(super) led_since: LeaderEpoch,
+    pub(super) elected_epoch: LeaderEpoch,
 }
 
 impl VerificationGuard {
     /// Valid only for a transaction that is already open in the partition.
     pub(crate) const UNASKED: Self = Self {
         admission: Admission::Unasked,
-        led_since: LeaderEpoch::NONE,
+        elected_epoch: LeaderEpoch::NONE,
     };
     /// This broker did not lead the partition when verification began. If it does by now, the producer still gets a
     /// retriable error, because the log would reject the unverified batch with a fatal one.
     pub(crate) const NOT_LED: Self = Self {
         admission: Admission::Unasked,
-        led_since: LeaderEpoch(i32::MAX),
+        elected_epoch: LeaderEpoch(i32::MAX),
     };
     /// `transaction.partition.verification.enable` is off.
     pub(crate) const UNCHECKED: Self = Self {
         admission: Admission::Unchecked,
-        led_since: LeaderEpoch::NONE,
+        elected_epoch: LeaderEpoch::NONE,
     };
 }
 
@@ -75,7 +75,7 @@ impl Partition {
         producer: ProducerIdAndEpoch,
     ) -> Result<UnverifiedPartition, VerificationGuard> {
         let state = self.state.lock();
-        let led_since = state
+        let elected_epoch = state
             .replica
             .leading()
             .ok_or(VerificationGuard::NOT_LED)?
@@ -83,21 +83,21 @@ impl Partition {
         let log = self.log.lock();
         let Standing::Outside { coordinator_epoch } = log.standing(producer) else {
             return Err(VerificationGuard {
-                led_since,
+                elected_epoch,
                 ..VerificationGuard::UNASKED
             });
         };
         Ok(UnverifiedPartition {
-            led_since,
+            elected_epoch,
             log_end_offset: log.log_end_offset(),
             coordinator_epoch: LeaderEpoch(coordinator_epoch),
         })
     }
 
-    /// The current leader epoch, if this broker has led without a break since `led_since`.
-    pub(crate) fn coordinator_epoch(&self, led_since: LeaderEpoch) -> Option<LeaderEpoch> {
+    /// The current leader epoch, if this broker has led without a break since `elected_epoch`.
+    pub(crate) fn coordinator_epoch(&self, elected_epoch: LeaderEpoch) -> Option<LeaderEpoch> {
         let state = self.state.lock();
-        (state.replica.leading()?.since() == led_since).then(|| state.replica.leader_epoch())
+        (state.replica.leading()?.since() == elected_epoch).then(|| state.replica.leader_epoch())
     }
 
     /// The batch with that first sequence is not in the log yet: later ones must not overtake it.
@@ -113,23 +113,23 @@ impl Partition {
     pub(crate) fn append_offsets(
         &self,
         batch: Batch,
-        led_since: LeaderEpoch,
+        elected_epoch: LeaderEpoch,
         guard: VerificationGuard,
     ) -> Result<Appended, AppendFailure> {
-        if guard.led_since.is_known() && guard.led_since != led_since {
+        if guard.elected_epoch.is_known() && guard.elected_epoch != elected_epoch {
             return Err(AppendFailure::NotLeader);
         }
-        self.append_from(Origin::Groups(guard.admission), batch, led_since)
+        self.append_from(Origin::Groups(guard.admission), batch, elected_epoch)
     }
 
-    /// As [`Partition::append_own`], for the marker that ends a transaction. `led_since` may be `NONE`.
+    /// As [`Partition::append_own`], for the marker that ends a transaction. `elected_epoch` may be `NONE`.
     ///
     /// # Errors
     /// The code for the coordinator; nothing was appended.
     pub(crate) fn append_marker(
         &self,
         marker: Marker,
-        led_since: LeaderEpoch,
+        elected_epoch: LeaderEpoch,
         now_ms: TimestampMs,
     ) -> Result<Appended, ErrorCode> {
         let batch = marker
@@ -138,7 +138,7 @@ impl Partition {
         let origin = Origin::Marker {
             bumps_epoch: marker.bumps_epoch,
         };
-        self.append_from(origin, batch, led_since)
+        self.append_from(origin, batch, elected_epoch)
             .map_err(|failure| match failure {
                 AppendFailure::TooFewInSync => ErrorCode::NotEnoughReplicas,
                 AppendFailure::Log { error, .. } => match error {

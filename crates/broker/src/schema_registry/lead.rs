@@ -1,7 +1,7 @@
-//! Answers a call as the leader of `_schemas`.
+//! Handles a call as the leader of `_schemas`.
 //!
 //! A change is decided only when the whole log is committed and replayed, so no id is given twice. A leader that is not sure
-//! to have the newest state still tells what it has, but never that something is missing.
+//! to have the newest state still returns what it has, but never reports that something is missing.
 
 use std::sync::Arc;
 
@@ -12,11 +12,10 @@ use security::acl::Guard;
 use tracing::{error, info, warn};
 use types::LeaderEpoch;
 
-use super::host::Loaded;
-use super::question::{Question, Unanswered, encode, refusal};
+use super::question::{RegistryCallError, RegistryRequest, encode, refusal};
 use super::topic;
 use crate::access::ClientIdentity;
-use crate::coordinators::runtime::{LoadError, batch_of};
+use crate::coordinators::runtime::{ShardLoadError, batch_of};
 use crate::partition::{AckOutcome, Appended, Commit, MayNot, Partition, PendingAcks};
 use crate::state::BrokerState;
 
@@ -26,30 +25,31 @@ use crate::state::BrokerState;
 /// A change may still be committed after the future is dropped.
 pub(super) async fn answer(
     state: &Arc<BrokerState>,
-    question: Arc<Question>,
+    question: Arc<RegistryRequest>,
     is_patient: bool,
-) -> Result<Bytes, Unanswered> {
-    let host = &state.schema_host;
-    let _turn = match question.call.may_change() {
-        true => host.changing.acquire().await.ok(),
-        false => None,
+) -> Result<Bytes, RegistryCallError> {
+    let registry = &state.schema_registry;
+    let _turn = if question.call.may_change() {
+        registry.changing.acquire().await.ok()
+    } else {
+        None
     };
     let partition = state
         .partitions
         .get_by_name(TOPIC, 0)
-        .ok_or(Unanswered::NotNow)?;
+        .ok_or(RegistryCallError::NotNow)?;
     let job = {
         let (state, partition) = (Arc::clone(state), Arc::clone(&partition));
         move |_is_wanted: &dyn Fn() -> bool| decide(&state, &partition, &question, is_patient)
     };
-    let decided = host
+    let decided = registry
         .thread
         .run_if_wanted(job)
-        .map_err(|_busy| Unanswered::NotNow)?;
+        .map_err(|_busy| RegistryCallError::NotNow)?;
     let Ok(decided) = decided.await else {
         return Ok(refusal(
             500,
-            "The schema registry has failed on this call; see the log of its broker",
+            "The schema registry failed to handle this request; see the log of the broker that leads _schemas",
         ));
     };
     let (reply, appended) = decided?;
@@ -62,18 +62,15 @@ pub(super) async fn answer(
     }
     match done.await.as_deref() {
         Ok([AckOutcome::Committed]) => {
-            // Replayed now, the change is no reason to read all again at a call that comes much later.
+            // Replaying the change now spares a much later call from replaying the whole log.
             let state = Arc::clone(state);
-            drop(host.thread.run(move || {
-                drop(catch_up(
-                    &state,
-                    &partition,
-                    &mut state.schema_host.loaded.lock(),
-                ));
+            drop(registry.thread.run(move || {
+                let (registry, now) = (&state.schema_registry, state.clock.monotonic());
+                drop(registry.catch_up(&mut registry.loaded.lock(), &partition, now));
             }));
             Ok(reply)
         }
-        _ => Err(Unanswered::InDoubt),
+        _ => Err(RegistryCallError::InDoubt),
     }
 }
 
@@ -81,26 +78,26 @@ pub(super) async fn answer(
 fn decide(
     state: &BrokerState,
     partition: &Arc<Partition>,
-    question: &Question,
+    question: &RegistryRequest,
     is_patient: bool,
-) -> Result<(Bytes, Option<Appended>), Unanswered> {
-    let mut slot = state.schema_host.loaded.lock();
-    let loaded = match catch_up(state, partition, &mut slot) {
-        Ok(loaded) => loaded,
-        Err(LoadError::Resigned) => return Err(Unanswered::NotNow),
-        Err(failure) => {
-            error!(%failure, "the topic of the schema registry cannot be read");
-            return Ok((
-                refusal(50001, format_args!("{TOPIC} cannot be read: {failure}")),
-                None,
-            ));
-        }
-    };
-    let led_since = loaded.led_since;
-    let is_sure =
-        loaded.is_complete() && state.lease.is_valid(&*state.clock, &state.metadata_cache);
+) -> Result<(Bytes, Option<Appended>), RegistryCallError> {
+    let mut slot = state.schema_registry.loaded.lock();
+    let loaded =
+        match (state.schema_registry).catch_up(&mut slot, partition, state.clock.monotonic()) {
+            Ok(loaded) => loaded,
+            Err(ShardLoadError::Resigned) => return Err(RegistryCallError::NotNow),
+            Err(failure) => {
+                error!(%failure, "the topic of the schema registry cannot be read");
+                return Ok((
+                    refusal(50001, format_args!("{TOPIC} cannot be read: {failure}")),
+                    None,
+                ));
+            }
+        };
+    let elected_epoch = loaded.elected_epoch;
+    let is_sure = loaded.is_complete() && state.coordinator_deps.has_leader_lease(partition);
     if !is_sure && is_patient {
-        return Err(Unanswered::NotNow);
+        return Err(RegistryCallError::NotNow);
     }
     let image = Arc::clone(&state.image());
     let identity = question.user.as_ref().map(|(principal, host)| {
@@ -111,7 +108,7 @@ fn decide(
     });
     let guard = identity
         .as_ref()
-        .map_or(Guard::OPEN, |it| it.guard(state, &image));
+        .map_or(Guard::OPEN, |client| client.guard(state, &image));
     let Decision {
         reply,
         records,
@@ -121,15 +118,16 @@ fn decide(
         let is_safe = is_sure || (reply.status == 200 && question.bears_old_state());
         return is_safe
             .then(|| (encode(&reply), None))
-            .ok_or(Unanswered::NotNow);
+            .ok_or(RegistryCallError::NotNow);
     }
-    if let Some(reason) = topic::flaw(state, &image).or_else(|| obstacle(partition, led_since)) {
+    if let Some(reason) = topic::flaw(state, &image).or_else(|| obstacle(partition, elected_epoch))
+    {
         return Ok((encode(&Reply::error(50001, reason)), None));
     }
     if !is_sure || loaded.replayed < partition.log().lock().log_end_offset() {
-        return Err(Unanswered::NotNow);
+        return Err(RegistryCallError::NotNow);
     }
-    let appended = append(state, partition, led_since, records)?;
+    let appended = append(state, partition, elected_epoch, records)?;
     for warning in warnings {
         let path = question.call.path.join("/");
         warn!(
@@ -145,26 +143,9 @@ fn decide(
     Ok((encode(&reply), Some(appended)))
 }
 
-fn catch_up<'s>(
-    state: &BrokerState,
-    partition: &Arc<Partition>,
-    slot: &'s mut Option<Loaded>,
-) -> Result<&'s mut Loaded, LoadError> {
-    let (former, led_since) = (
-        slot.take(),
-        partition.led_since().ok_or(LoadError::Resigned)?,
-    );
-    let loaded = Loaded::catch_up(former, partition, led_since, state.clock.monotonic());
-    // A follower's log may be cut, also while it is read.
-    if partition.led_since() != Some(led_since) {
-        return Err(LoadError::Resigned);
-    }
-    Ok(slot.insert(loaded?))
-}
-
 /// Why a write would fail for longer than a caller waits.
-fn obstacle(partition: &Partition, led_since: LeaderEpoch) -> Option<String> {
-    match partition.may_append(led_since) {
+fn obstacle(partition: &Partition, elected_epoch: LeaderEpoch) -> Option<String> {
+    match partition.may_append(elected_epoch) {
         Ok(()) | Err(MayNot::NotLeader) => None,
         Err(MayNot::TooFewInSync) => Some(format!("Too few replicas of {TOPIC} are in sync")),
         Err(MayNot::NoRoom) => Some(format!("The disk of the leader of {TOPIC} is full")),
@@ -174,14 +155,14 @@ fn obstacle(partition: &Partition, led_since: LeaderEpoch) -> Option<String> {
 fn append(
     state: &BrokerState,
     partition: &Partition,
-    led_since: LeaderEpoch,
+    elected_epoch: LeaderEpoch,
     records: Vec<Record>,
-) -> Result<Appended, Unanswered> {
+) -> Result<Appended, RegistryCallError> {
     let records = records.into_iter();
-    let records = records.map(|it| Ok((it.key.into(), it.value.map(Into::into))));
-    let batch =
-        batch_of(records, None, state.clock.wall_ms()).map_err(|_too_large| Unanswered::NotNow)?;
+    let records = records.map(|record| Ok((record.key.into(), record.value.map(Into::into))));
+    let batch = batch_of(records, None, state.clock.wall_ms())
+        .map_err(|_too_large| RegistryCallError::NotNow)?;
     partition
-        .append_own(batch, led_since)
-        .map_err(|_refused| Unanswered::NotNow)
+        .append_own(batch, elected_epoch)
+        .map_err(|_refused| RegistryCallError::NotNow)
 }

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 /// It travels between brokers as JSON.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Question {
+pub(super) struct RegistryRequest {
     /// The principal and the host; `None` for a broker that validates records.
     pub(super) user: Option<(String, IpAddr)>,
     pub(super) call: Call,
 }
 
-impl Question {
+impl RegistryRequest {
     /// Whether a success may come from a state that lacks the latest changes: a read does, and so does a schema that is
     /// registered once more. Verdicts on schemas and records do not.
     pub(super) fn bears_old_state(&self) -> bool {
@@ -28,7 +28,7 @@ impl Question {
 
 /// Why a broker has no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unanswered {
+pub(super) enum RegistryCallError {
     /// Nothing was written.
     NotNow,
     /// Records were written, and may be committed or not.
@@ -38,7 +38,7 @@ pub(super) enum Unanswered {
 pub(super) fn encode(reply: &Reply) -> Bytes {
     match serde_json::to_vec(reply) {
         Ok(json) if json.len() <= ANSWER_BYTES_MAX => json.into(),
-        _ => refusal(422, "The answer is too large: use offset and limit"),
+        _ => refusal(422, "The response is too large: use offset and limit"),
     }
 }
 

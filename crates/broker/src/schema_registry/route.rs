@@ -10,7 +10,7 @@ use rpc::requests::{Failed, Request};
 use tokio::time::{Instant, sleep, timeout_at};
 use types::NodeId;
 
-use super::question::{Question, Unanswered, refusal};
+use super::question::{RegistryCallError, RegistryRequest, refusal};
 use super::{lead, topic};
 use crate::access::ClientIdentity;
 use crate::state::BrokerState;
@@ -34,8 +34,8 @@ pub(crate) async fn for_user(
     }
     let (principal, host) = identity.named();
     let user = Some((principal.to_string(), host));
-    let reply = ask(state, Question { user, call }, USER_WAITS).await;
-    let late = format_args!("{TOPIC} has no leader that answers; a change may still take effect");
+    let reply = ask(state, RegistryRequest { user, call }, USER_WAITS).await;
+    let late = format_args!("{TOPIC} has no leader that responds; a change may still take effect");
     reply.unwrap_or_else(|| refusal(50002, late))
 }
 
@@ -48,7 +48,7 @@ pub(crate) async fn for_validation(
     if state.image().topic(TOPIC).is_none() {
         return Some(refusal(40403, "There is no schema registry"));
     }
-    ask(state, Question { user: None, call }, within).await
+    ask(state, RegistryRequest { user: None, call }, within).await
 }
 
 /// The answer to a broker that has handed a call on: a reply, nothing if it may try again, or `None`.
@@ -60,12 +60,16 @@ pub(crate) async fn for_broker(state: Arc<BrokerState>, body: Bytes) -> Option<B
         .ok()?
     {
         Ok(reply) => Some(reply),
-        Err(Unanswered::NotNow) => Some(Bytes::new()),
-        Err(Unanswered::InDoubt) => None,
+        Err(RegistryCallError::NotNow) => Some(Bytes::new()),
+        Err(RegistryCallError::InDoubt) => None,
     }
 }
 
-async fn ask(state: &Arc<BrokerState>, question: Question, within: Duration) -> Option<Bytes> {
+async fn ask(
+    state: &Arc<BrokerState>,
+    question: RegistryRequest,
+    within: Duration,
+) -> Option<Bytes> {
     let (question, start) = (Arc::new(question), Instant::now());
     let asking = async {
         loop {
@@ -74,16 +78,16 @@ async fn ask(state: &Arc<BrokerState>, question: Question, within: Duration) -> 
                 Some(node) if node == state.node_id() => {
                     lead::answer(state, Arc::clone(&question), is_patient).await
                 }
-                Some(node) => hand_on(state, node, &question, is_patient).await,
+                Some(node) => forward(state, node, &question, is_patient).await,
                 None => {
                     topic::create(state);
-                    Err(Unanswered::NotNow)
+                    Err(RegistryCallError::NotNow)
                 }
             };
             match answer {
                 Ok(reply) => return Some(reply),
                 // Done twice, it would delete another version than the first time, if it names the latest one.
-                Err(Unanswered::InDoubt) if question.call.method == "DELETE" => return None,
+                Err(RegistryCallError::InDoubt) if question.call.method == "DELETE" => return None,
                 Err(_) => sleep(RETRY_AFTER).await,
             }
         }
@@ -96,13 +100,14 @@ fn leader(state: &BrokerState) -> Option<NodeId> {
     image.partition(image.topic(TOPIC)?.id(), 0)?.leader
 }
 
-async fn hand_on(
+async fn forward(
     state: &BrokerState,
     node: NodeId,
-    question: &Question,
+    question: &RegistryRequest,
     is_patient: bool,
-) -> Result<Bytes, Unanswered> {
-    let body = serde_json::to_vec(&(question, is_patient)).map_err(|_never| Unanswered::NotNow)?;
+) -> Result<Bytes, RegistryCallError> {
+    let body =
+        serde_json::to_vec(&(question, is_patient)).map_err(|_never| RegistryCallError::NotNow)?;
     let request = Request {
         api_key: API_KEY,
         version: 0,
@@ -116,11 +121,11 @@ async fn hand_on(
     };
     tokio::select! {
         biased;
-        answer = call.ok_or(Unanswered::NotNow)? => match answer {
+        answer = call.ok_or(RegistryCallError::NotNow)? => match answer {
             Ok(reply) if !reply.is_empty() => Ok(reply),
-            Err(Failed::Broke(_) | Failed::NotServed) => Err(Unanswered::InDoubt),
-            Ok(_) | Err(_) => Err(Unanswered::NotNow),
+            Err(Failed::Broke(_) | Failed::NotServed) => Err(RegistryCallError::InDoubt),
+            Ok(_) | Err(_) => Err(RegistryCallError::NotNow),
         },
-        () = replaced => Err(Unanswered::InDoubt),
+        () = replaced => Err(RegistryCallError::InDoubt),
     }
 }

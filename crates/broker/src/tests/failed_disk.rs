@@ -89,7 +89,7 @@ async fn a_partition_that_waits_for_a_failed_disk_keeps_no_other_from_being_stop
     let others = (1..PARTITION_COUNT).map(|index| broker.state.partitions.get(id, index));
     let others: Vec<_> = others.map(|it| it.expect("a replica")).collect();
     let stopped = async {
-        while others.iter().any(|it| it.led_since().is_some()) {
+        while others.iter().any(|it| it.elected_epoch().is_some()) {
             tokio::task::yield_now().await;
         }
     };

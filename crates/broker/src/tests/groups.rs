@@ -99,7 +99,7 @@ impl TestBroker {
 
     fn pass(&self, seconds: u64) {
         self.clock.advance(Duration::from_secs(seconds));
-        self.state.groups.shards.look();
+        self.state.groups.runtime.wake_timers();
     }
 
     async fn elect(&self, leader: i32, partition_epoch: i32) {

@@ -67,7 +67,7 @@ async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
     let pulse = Arc::new(Pulse::new());
     let thread = Housekeeping::start(&broker.state, &pulse, &OnFailure::new(drop));
     let leads = async {
-        while partition.led_since() != Some(LeaderEpoch(1)) {
+        while partition.elected_epoch() != Some(LeaderEpoch(1)) {
             tokio::task::yield_now().await;
         }
     };
@@ -116,7 +116,7 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
         *trying.lock() = Some(std::thread::spawn(move || state.retry_failed_partitions()));
         // Without the lock it would lead the first partition now.
         for _ in 0..50_000 {
-            if first.led_since().is_some() {
+            if first.elected_epoch().is_some() {
                 break;
             }
             std::thread::yield_now();

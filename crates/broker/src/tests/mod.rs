@@ -7,6 +7,7 @@ mod audit;
 mod between_images;
 mod cleaner;
 mod client_metrics;
+mod coordinators;
 mod deletion;
 mod failed_disk;
 mod fairness;
@@ -100,9 +101,18 @@ impl TestBroker {
 
     /// With more keys of `server.properties`.
     async fn start_with(properties: &[(&str, &str)]) -> Self {
+        Self::start_changed(properties, |_state| ()).await
+    }
+
+    /// The test may change the state before anything runs.
+    async fn start_changed(
+        properties: &[(&str, &str)],
+        change: impl FnOnce(&mut BrokerState),
+    ) -> Self {
         let clock = Arc::new(ManualClock::at(START_MS));
         let disk = FaultDisk::new(clock.clone());
-        let state = BrokerState::new(options(properties, &disk, &clock));
+        let mut state = BrokerState::new(options(properties, &disk, &clock));
+        change(Arc::get_mut(&mut state).expect("not shared yet"));
         let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("bound");
         let address = listener.local_addr().expect("bound");
         let stop = CancellationToken::new();
@@ -113,11 +123,10 @@ impl TestBroker {
             let (state, stop) = (Arc::clone(&state), stop.clone());
             async move { state.timers.run(stop).await }
         });
-        tokio::spawn({
-            let (state, stop) = (Arc::clone(&state), stop.clone());
-            async move { state.groups.run(stop).await }
-        });
-        tokio::spawn(crate::coordinators::transaction::run(
+        for coordinator in state.coordinators.clone() {
+            tokio::spawn(coordinator.run(Arc::clone(&state), stop.clone()));
+        }
+        tokio::spawn(crate::schema_registry::unload_on_resignation(
             Arc::clone(&state),
             stop.clone(),
         ));

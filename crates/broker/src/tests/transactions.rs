@@ -23,7 +23,7 @@ use types::LeaderEpoch;
 use super::replicas::elect;
 use super::*;
 use crate::coordinators::group::OFFSETS_TOPIC;
-use crate::coordinators::transaction::TRANSACTIONS_TOPIC;
+use coordinator::transaction::TRANSACTIONS_TOPIC;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const ID: &str = "id";
@@ -397,7 +397,7 @@ async fn a_transaction_that_passes_its_timeout_is_aborted_and_its_producer_fence
     client.add(&["t"]).await;
     assert_eq!(client.write(FIRST, 0, 0).await, 0);
     broker.clock.advance(Duration::from_mins(1));
-    broker.state.transactions.shards.look();
+    broker.state.transactions.runtime.wake_timers();
     client.has_state("CompleteAbort").await;
     assert_eq!(broker.stable_end(), 2);
     assert_code(client.end(FIRST, 0, true).await, ErrorCode::ProducerFenced);

@@ -20,7 +20,7 @@ use super::members::{Member, MemberId, Waiting};
 use super::state::{Barrier, Group, State};
 use super::subscription;
 use crate::env::Env;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::TimerKind;
 
 /// Between two looks whether one of the static members has come.
@@ -168,7 +168,7 @@ impl Group {
         for id in self.members.ids() {
             if let Waiting::Join(token) = self.members.wait(&id, Waiting::Nothing) {
                 let answer = answer::joined(self, &id);
-                self.answer(token, Answer::Join(answer), env);
+                self.answer(token, GroupResponse::Join(answer), env);
             }
             self.members.settle(&id);
             // Its silence meant nothing while it waited; from now on it does.

@@ -21,7 +21,7 @@ use super::members::{Member, MemberId, Waiting, from_ms};
 use super::state::{Group, State};
 use crate::env::{Call, Caller, Env};
 use crate::group::Group as Slot;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::settings::Settings;
 use crate::timers::{TimerKey, TimerKind};
 
@@ -56,7 +56,7 @@ pub(crate) fn join(
     request: &JoinGroupRequest,
 ) {
     if let Err((code, member_id)) = try_join(slot, call, env, request) {
-        let answer = Answer::Join(answer::join_refused(code, member_id));
+        let answer = GroupResponse::Join(answer::join_refused(code, member_id));
         env.out.answer(call.id, call.token, answer);
     }
 }
@@ -196,7 +196,7 @@ impl Group {
         env.timers.arm(key, env.now.monotonic + session_timeout);
         let answer = answer::join_refused(ErrorCode::MemberIdRequired, &id);
         self.pending.insert(id);
-        self.answer(call.token, Answer::Join(answer), env);
+        self.answer(call.token, GroupResponse::Join(answer), env);
     }
 
     /// An id that was handed out is not valid any more. Returns whether it was.
@@ -257,7 +257,7 @@ impl Group {
             self.proceed(env);
         } else {
             let answer = answer::joined(self, id);
-            self.answer(call.token, Answer::Join(answer), env);
+            self.answer(call.token, GroupResponse::Join(answer), env);
         }
     }
 

@@ -10,7 +10,7 @@ use types::ErrorCode;
 use super::state::Group;
 use crate::env::{Call, Env};
 use crate::group::Group as Slot;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 
 /// `LeaveGroup`; versions of one member say it as a batch of one. `slot` is [`Slot::Absent`] or classic.
 pub(crate) fn leave(
@@ -23,7 +23,8 @@ pub(crate) fn leave(
         members: leave_all(slot, env, &request.members),
         ..LeaveGroupResponse::default()
     };
-    env.out.answer(call.id, call.token, Answer::Leave(answer));
+    env.out
+        .answer(call.id, call.token, GroupResponse::Leave(answer));
 }
 
 /// Each gets a code of its own, and its names back as it said them.

@@ -9,7 +9,7 @@ use super::members::Member;
 use super::state::{Group, State};
 use crate::env::{Call, Env};
 use crate::group::Group as Slot;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::{TimerKey, TimerKind};
 
 /// `Heartbeat`. `slot` is [`Slot::Absent`] or classic.
@@ -31,7 +31,7 @@ pub(crate) fn heartbeat(
         ..HeartbeatResponse::default()
     };
     env.out
-        .answer(call.id, call.token, Answer::Heartbeat(answer));
+        .answer(call.id, call.token, GroupResponse::Heartbeat(answer));
 }
 
 /// A timer of the group fired.

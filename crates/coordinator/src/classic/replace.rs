@@ -10,7 +10,7 @@ use super::members::{MemberId, Waiting};
 use super::state::Group;
 use super::subscription;
 use crate::env::{Call, Env};
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::{TimerKey, TimerKind};
 
 /// From this version on, a leader can be told not to assign (KIP-814).
@@ -63,6 +63,6 @@ impl Group {
         } else {
             answer::joined_under(self, id, former_leader)
         };
-        self.answer(call.token, Answer::Join(answer), env);
+        self.answer(call.token, GroupResponse::Join(answer), env);
     }
 }

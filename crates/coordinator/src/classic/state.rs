@@ -9,9 +9,10 @@ use types::{ErrorCode, TimestampMs};
 
 use super::answer;
 use super::members::{Member, MemberId, Members, Waiting};
-use crate::env::{Env, Token};
+use crate::env::Env;
 use crate::record::GroupId;
-use crate::request::Answer;
+use crate::request::GroupResponse;
+use crate::runtime::RequestId;
 use crate::timers::{TimerKey, TimerKind};
 
 /// Protocol type of consumers, whose metadata names the topics that they subscribe.
@@ -187,16 +188,16 @@ impl Group {
             Waiting::Nothing => {}
             Waiting::Join(token) => {
                 let answer = answer::join_refused(code, member_id);
-                self.answer(token, Answer::Join(answer), env);
+                self.answer(token, GroupResponse::Join(answer), env);
             }
             Waiting::Sync(token) => {
                 let answer = answer::sync_refused(code);
-                self.answer(token, Answer::Sync(answer), env);
+                self.answer(token, GroupResponse::Sync(answer), env);
             }
         }
     }
 
-    pub(super) fn answer(&self, token: Token, answer: Answer, env: &mut Env<'_>) {
+    pub(super) fn answer(&self, token: RequestId, answer: GroupResponse, env: &mut Env<'_>) {
         env.out.answer(&self.id, token, answer);
     }
 
@@ -217,11 +218,11 @@ impl Group {
     }
 
     /// The member's assignment.
-    pub(super) fn answer_sync(&self, token: Token, member_id: &str, env: &mut Env<'_>) {
+    pub(super) fn answer_sync(&self, token: RequestId, member_id: &str, env: &mut Env<'_>) {
         let member = self.members.get(member_id);
         let assignment = member.map_or_else(Bytes::new, |it| it.assignment.clone());
         let answer = answer::sync(self, assignment);
-        self.answer(token, Answer::Sync(answer), env);
+        self.answer(token, GroupResponse::Sync(answer), env);
     }
 
     pub(super) fn timer(&self, kind: TimerKind) -> TimerKey {

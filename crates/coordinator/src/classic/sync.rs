@@ -14,7 +14,7 @@ use super::members::{MemberId, Waiting};
 use super::state::{Group, State};
 use crate::env::{Call, Env};
 use crate::group::Group as Slot;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::TimerKind;
 
 /// From this version on, requests name the protocol that they mean (KIP-559).
@@ -28,7 +28,7 @@ pub(crate) fn sync(
     request: &SyncGroupRequest,
 ) {
     if let Err(code) = try_sync(slot, call, env, request) {
-        let answer = Answer::Sync(answer::sync_refused(code));
+        let answer = GroupResponse::Sync(answer::sync_refused(code));
         env.out.answer(call.id, call.token, answer);
     }
 }

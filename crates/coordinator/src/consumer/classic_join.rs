@@ -22,7 +22,7 @@ use super::{downgrade, embedded};
 use crate::classic;
 use crate::env::{Call, Env};
 use crate::group::Group as Slot;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::TimerKind;
 
 /// From this version on, a member without an id gets one and has to join again with it (KIP-394).
@@ -40,7 +40,10 @@ pub(crate) fn join(
         return classic::join(slot, call, env, request);
     }
     match try_join(slot, call, env, request) {
-        Ok(Joined::Here(answer)) => env.out.answer(call.id, call.token, Answer::Join(answer)),
+        Ok(Joined::Here(answer)) => {
+            env.out
+                .answer(call.id, call.token, GroupResponse::Join(answer));
+        }
         Ok(Joined::Elsewhere) => classic::join(slot, call, env, request),
         Err(code) => {
             let member_id = match code {
@@ -53,7 +56,8 @@ pub(crate) fn join(
                 protocol_name: None,
                 ..JoinGroupResponse::default()
             };
-            env.out.answer(call.id, call.token, Answer::Join(refused));
+            env.out
+                .answer(call.id, call.token, GroupResponse::Join(refused));
         }
     }
 }

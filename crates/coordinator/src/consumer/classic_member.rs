@@ -19,7 +19,7 @@ use crate::assignor::Assignment;
 use crate::env::{Call, Env};
 use crate::group::Group as Slot;
 use crate::record::GroupId;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::{TimerKey, TimerKind};
 
 /// From this version on, requests name the protocol that they mean (KIP-559).
@@ -36,7 +36,8 @@ pub(crate) fn sync(
         error_code: code.to_wire(),
         ..SyncGroupResponse::default()
     });
-    env.out.answer(call.id, call.token, Answer::Sync(answer));
+    env.out
+        .answer(call.id, call.token, GroupResponse::Sync(answer));
 }
 
 fn try_sync(

@@ -53,7 +53,7 @@ use self::work::{MEMBER_TIMERS, Work};
 use crate::env::{Call, Env, Out};
 use crate::group::Group as Slot;
 use crate::record::{ConsumerPart, GroupId, Mode, Record};
-use crate::request::Answer;
+use crate::request::GroupResponse;
 use crate::timers::{TimerKey, TimerKind};
 
 pub(crate) use self::classic_join::join as classic_join;
@@ -75,8 +75,11 @@ pub(crate) fn heartbeat(
 ) {
     let answer = heartbeat::decide(slot, call, env, request);
     let answer = answer.unwrap_or_else(|refusal| refusal.to_heartbeat());
-    env.out
-        .answer(call.id, call.token, Answer::ConsumerHeartbeat(answer));
+    env.out.answer(
+        call.id,
+        call.token,
+        GroupResponse::ConsumerHeartbeat(answer),
+    );
 }
 
 /// `Heartbeat` of a classic member.
@@ -92,7 +95,7 @@ pub(crate) fn classic_heartbeat(
         ..HeartbeatResponse::default()
     };
     env.out
-        .answer(call.id, call.token, Answer::Heartbeat(answer));
+        .answer(call.id, call.token, GroupResponse::Heartbeat(answer));
 }
 
 /// `LeaveGroup` of classic members, or of any static one by an administrator.
@@ -107,7 +110,8 @@ pub(crate) fn classic_leave(
         members,
         ..LeaveGroupResponse::default()
     };
-    env.out.answer(call.id, call.token, Answer::Leave(answer));
+    env.out
+        .answer(call.id, call.token, GroupResponse::Leave(answer));
 }
 
 /// A timer of the group fired.

@@ -15,7 +15,9 @@ use protocol::records::{BatchBuilder, Compression};
 use types::{Offset, PartitionIndex, Uuid};
 
 use super::*;
-use crate::{Answer, Caller, Context, Loader, Now, OFFSETS_TOPIC, Request, Settings, Shard, Token};
+use crate::runtime::testing::{TestPartition, TestRuntime};
+use crate::runtime::{CoordinatorShard, CoordinatorTime, ShardContext, ShardRuntime};
+use crate::{Caller, GroupResponse, GroupShard, OFFSETS_TOPIC, Request, Settings};
 
 const PARTITIONS: i32 = 5;
 const BATCH_BYTES: usize = 400;
@@ -68,16 +70,11 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 struct Partition {
-    log: Vec<KeyAndValue>,
-    /// Exclusive.
-    committed: usize,
+    owner: TestRuntime<GroupShard>,
     /// What its leader knows of the cluster.
     image: MetadataImage,
-    shard: Shard,
     /// Batches still to be appended, since the leader asked for them.
     copies: Vec<Vec<KeyAndValue>>,
-    /// Answers that have left, and were not looked at yet.
-    answers: Vec<(Token, Answer)>,
     /// Questions for offsets, whose tokens count down. Those of commits count up.
     fetches: u64,
     mistake: Option<Mistake>,
@@ -128,39 +125,50 @@ fn feature(level: i32) -> MetadataRecord {
     .into()
 }
 
-fn places(image: &MetadataImage) -> Places {
-    Places::of(image).expect("the topic is there")
+fn partitioner(image: &MetadataImage) -> GroupPartitioner {
+    GroupPartitioner::of(image).expect("the topic is there")
 }
 
 impl Partition {
     /// Its leader reads the log.
     fn load(&mut self, index: PartitionIndex) {
-        let mut loader = Loader::new(Places::of(&self.image), index);
-        for (key, value) in &self.log {
-            loader.replay(key, value.as_ref()).expect("our own");
-        }
-        self.shard = loader.finish();
+        self.owner.elect_another_leader();
         self.copies.clear();
-        let end = Offset::try_from(self.log.len()).expect("short");
-        self.at(|shard, at, committed| shard.on_loaded(at, end, committed));
+        let shard = self.owner.replayed(index, &self.image);
+        let end = self.owner.partition.end();
+        self.run(|runtime, log, cx| runtime.on_loaded(log, cx, shard, end));
     }
 
-    fn at<T>(&mut self, act: impl FnOnce(&mut Shard, &Context<'_>, Offset) -> T) -> T {
+    fn committed(&self) -> usize {
+        usize::try_from(self.owner.partition.high_watermark).expect("short")
+    }
+
+    fn active(&self) -> Option<&GroupShard> {
+        self.owner.runtime.active_shard().ok()
+    }
+
+    fn run<T>(
+        &mut self,
+        event: impl FnOnce(
+            &mut ShardRuntime<GroupShard, u64>,
+            &mut TestPartition<GroupShard>,
+            &ShardContext<'_, Settings>,
+        ) -> T,
+    ) -> T {
         let settings = Settings::default();
-        let at = Context {
-            now: Now {
+        let at = ShardContext {
+            now: CoordinatorTime {
                 monotonic: Duration::ZERO,
                 wall_ms: 0,
             },
             image: &self.image,
             settings: &settings,
         };
-        let committed = Offset::try_from(self.committed).expect("short");
-        act(&mut self.shard, &at, committed)
+        self.owner.run(&at, event)
     }
 
     /// The leader decides and appends. The answer may leave later.
-    fn ask(&mut self, token: Token, request: &Request) {
+    fn ask(&mut self, token: u64, request: &Request) {
         let caller = Caller {
             client_id: "c".into(),
             client_host: "/h".into(),
@@ -168,16 +176,23 @@ impl Partition {
             fresh_id: Uuid::ZERO,
             topic_filter: None,
         };
-        let records = self.at(|shard, at, _| shard.handle(at, &caller, token, request));
-        if records.is_empty() {
-            return;
-        }
-        let written = records
-            .iter()
-            .map(|record| record.encode().expect("short names"));
-        self.log.extend(written);
-        let end = Offset::try_from(self.log.len()).expect("short");
-        self.shard.on_appended(&records, end);
+        let hides_awaited = self.makes(Mistake::ServeIncompleteGroups);
+        self.run(|runtime, log, cx| {
+            let mut awaited = None;
+            let mut swap = |runtime: &mut ShardRuntime<GroupShard, u64>,
+                            log: &mut TestPartition<GroupShard>| {
+                runtime.execute(log, cx, |shard, _| {
+                    if hides_awaited {
+                        std::mem::swap(&mut shard.awaited, &mut awaited);
+                    }
+                    Ok(())
+                });
+            };
+            swap(runtime, log);
+            let handled = runtime.handle(log, cx, (&caller, request), token);
+            handled.expect("the leader serves the group");
+            swap(runtime, log);
+        });
     }
 
     /// The offset of the group; `None` if the answer has to wait.
@@ -191,11 +206,10 @@ impl Partition {
             require_stable: false,
         };
         self.fetches += 1;
-        let token = Token(u64::MAX - self.fetches);
+        let token = u64::MAX - self.fetches;
         self.ask(token, &request);
-        self.answers.extend(self.shard.take_ready());
-        let answer = self.answers.pop_if(|(last, _)| *last == token)?.1;
-        let Answer::OffsetFetch(answer) = answer else {
+        let answer = self.owner.responses.pop_if(|(last, _)| *last == token)?.1?;
+        let GroupResponse::OffsetFetch(answer) = answer else {
             panic!("not an answer to a fetch: {answer:?}");
         };
         let topic = answer.topics.first();
@@ -204,16 +218,19 @@ impl Partition {
 
     /// Whether its leader answers for the group.
     fn serves(&self, index: PartitionIndex, group: &str) -> bool {
-        let places = places(&self.image);
-        places.partition_of(group) == index
-            && self.shard.is_active()
-            && self.shard.is_of(Some(places))
-            && (!self.shard.awaits(group) || self.makes(Mistake::ServeIncompleteGroups))
+        let partitioner = partitioner(&self.image);
+        partitioner.partition_of(group) == index
+            && self.active().is_some_and(|shard| {
+                !shard.needs_reload(&self.image)
+                    && (!shard.awaits(group) || self.makes(Mistake::ServeIncompleteGroups))
+            })
     }
 
     /// Whether the groups that moved away may be copied from its log.
     fn may_give(&self) -> bool {
-        self.shard.may_give() || self.shard.is_active() && self.makes(Mistake::GiveWhileWriting)
+        self.active().is_some_and(|shard| {
+            shard.has_released_moved_groups() || self.makes(Mistake::GiveWhileWriting)
+        })
     }
 
     fn makes(&self, mistake: Mistake) -> bool {
@@ -226,12 +243,9 @@ impl World {
         let image = image_of_level(2);
         let partitions = (0..PARTITIONS).map(|index| {
             let mut partition = Partition {
-                log: Vec::new(),
-                committed: 0,
+                owner: TestRuntime::new(),
                 image: image.clone(),
-                shard: Shard::loading(),
                 copies: Vec::new(),
-                answers: Vec::new(),
                 fetches: 0,
                 mistake,
             };
@@ -256,16 +270,15 @@ impl World {
             Step::Commit(group) => self.commit(group),
             Step::Replicate(index) => {
                 let partition = self.partition(index);
-                partition.committed = partition.log.len();
-                partition.at(|shard, at, committed| shard.on_high_watermark(at, committed));
+                partition.run(|_, log, _| log.high_watermark = log.end());
                 self.take_answers(index);
             }
             Step::FailOver(index, keeps_everything) => {
                 let newest = self.newest.clone();
                 let partition = self.partition(index);
                 if !keeps_everything {
-                    let committed = partition.committed;
-                    partition.log.truncate(committed);
+                    let committed = partition.committed();
+                    partition.owner.partition.log.truncate(committed);
                 }
                 // Its election is newer than what decided the level, or older: both happen.
                 if keeps_everything {
@@ -278,10 +291,10 @@ impl World {
             Step::Copy(index) => self.copy(index),
             Step::Compact(index) => {
                 let partition = self.partition(index);
-                let committed = partition.committed;
-                let tail = partition.log.split_off(committed);
+                let committed = partition.committed();
+                let tail = partition.owner.partition.log.split_off(committed);
                 let mut kept: Vec<KeyAndValue> = Vec::new();
-                for (key, value) in partition.log.drain(..).rev() {
+                for (key, value) in partition.owner.partition.log.drain(..).rev() {
                     if !kept.iter().any(|(other, _)| *other == key) {
                         kept.push((key, value));
                     }
@@ -290,8 +303,9 @@ impl World {
                 // Offsets stay; what is gone is as a record without meaning.
                 let gap = committed - kept.len();
                 let filler = (Bytes::from_static(&[0x7f, 0xff]), None);
-                partition.log = std::iter::repeat_n(filler, gap).chain(kept).collect();
-                partition.log.extend(tail);
+                partition.owner.partition.log =
+                    std::iter::repeat_n(filler, gap).chain(kept).collect();
+                partition.owner.partition.log.extend(tail);
             }
         }
         self.check();
@@ -318,7 +332,7 @@ impl World {
             }],
             ..OffsetCommitRequest::default()
         });
-        let token = Token(u64::try_from(self.commits.len()).expect("few"));
+        let token = u64::try_from(self.commits.len()).expect("few");
         self.commits.push((group, offset));
         self.partition(index).ask(token, &request);
         self.take_answers(index);
@@ -326,10 +340,8 @@ impl World {
 
     fn take_answers(&mut self, index: PartitionIndex) {
         let partition = self.partition(index);
-        let mut answers = std::mem::take(&mut partition.answers);
-        answers.extend(partition.shard.take_ready());
-        for (Token(token), answer) in answers {
-            let Answer::OffsetCommit(answer) = answer else {
+        for (token, response) in std::mem::take(&mut partition.owner.responses) {
+            let Some(GroupResponse::OffsetCommit(answer)) = response else {
                 continue;
             };
             assert_eq!(answer.topics[0].partitions[0].error_code, 0);
@@ -342,29 +354,26 @@ impl World {
         let newest = self.newest.clone();
         let partition = self.partition(index);
         partition.image = newest;
-        if !partition.shard.is_of(Some(places(&partition.image))) {
+        let shard = partition.owner.runtime.loaded_shard().expect("loaded");
+        if shard.needs_reload(&partition.image) {
             partition.load(index);
         }
     }
 
     fn copy(&mut self, index: PartitionIndex) {
         let partition = self.partition(index);
-        let Some(former) = partition
-            .shard
-            .awaited()
-            .filter(|_| partition.shard.is_active())
-        else {
+        let Some(former) = partition.active().and_then(GroupShard::awaited) else {
             return;
         };
         if partition.copies.is_empty() {
-            let places = places(&partition.image);
+            let partitioner = partitioner(&partition.image);
             let giving = self.partition(former);
             if !giving.may_give() {
                 return;
             }
-            let mut moved = Moved::new(places, index);
-            for (key, value) in &giving.log {
-                moved.read(Entry::Record(key, value.as_ref()));
+            let mut moved = Moved::new(partitioner, index);
+            for (key, value) in &giving.owner.partition.log {
+                moved.read(ReplayEntry::Record(key, value.as_ref()));
             }
             let mut batches = batches(moved.into_records(), former, BATCH_BYTES);
             if giving.makes(Mistake::CompleteFirst) {
@@ -374,7 +383,7 @@ impl World {
             return;
         }
         let batch = partition.copies.remove(0);
-        partition.log.extend(batch);
+        partition.owner.partition.log.extend(batch);
         if partition.copies.is_empty() {
             partition.load(index);
         }
@@ -454,7 +463,10 @@ fn no_batch_is_larger_than_asked_unless_one_record_is() {
 /// Steps in which each mistake loses an offset: the group commits 1, the level goes up while one side does not know it
 /// yet, and the group goes on.
 fn is_caught(mistake: Option<Mistake>) -> bool {
-    let (before, after) = (places(&image_of_level(2)), places(&image_of_level(3)));
+    let (before, after) = (
+        partitioner(&image_of_level(2)),
+        partitioner(&image_of_level(3)),
+    );
     let ids = groups();
     let group = ids
         .iter()

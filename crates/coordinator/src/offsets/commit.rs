@@ -13,7 +13,7 @@ use super::Offsets;
 use crate::env::{Call, Committer, Env};
 use crate::group::Group;
 use crate::record::Record;
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
 
 /// From this version on, a consumer that claims a generation learns that there is no such group.
 const NO_GROUP_VERSION: i16 = 9;
@@ -95,7 +95,7 @@ impl Offsets {
             ..OffsetCommitResponse::default()
         };
         env.out
-            .answer(call.id, call.token, Answer::OffsetCommit(answer));
+            .answer(call.id, call.token, GroupResponse::OffsetCommit(answer));
     }
 
     /// Whether anything of the request may be written.

@@ -13,7 +13,7 @@ use super::commit::RECORD_OVERHEAD_BYTES;
 use crate::env::{Call, Env, Out};
 use crate::group::Group;
 use crate::record::{GroupId, Record};
-use crate::request::Answer;
+use crate::request::GroupResponse;
 
 impl Offsets {
     /// `OffsetDelete`. Offsets of topics that members read stay.
@@ -38,7 +38,7 @@ impl Offsets {
             }
         }
         env.out
-            .answer(call.id, call.token, Answer::OffsetDelete(answer));
+            .answer(call.id, call.token, GroupResponse::OffsetDelete(answer));
     }
 
     fn delete_topic(
@@ -93,7 +93,8 @@ impl Offsets {
             Ok(())
         });
         let code = deleted.err().unwrap_or_default();
-        env.out.answer(call.id, call.token, Answer::Delete(code));
+        env.out
+            .answer(call.id, call.token, GroupResponse::Delete(code));
     }
 
     /// Offsets alone are a group to those who look from outside.

@@ -10,7 +10,7 @@ use types::{ErrorCode, PartitionIndex, TopicId};
 use super::{Committed, Offsets, Topic};
 use crate::env::{Call, Env};
 use crate::group::Group;
-use crate::request::Answer;
+use crate::request::GroupResponse;
 
 /// No offset, no leader epoch.
 const NONE: i32 = -1;
@@ -46,7 +46,7 @@ impl Offsets {
             error_code: allowed.err().unwrap_or(ErrorCode::None).to_wire(),
         };
         env.out
-            .answer(call.id, call.token, Answer::OffsetFetch(answer));
+            .answer(call.id, call.token, GroupResponse::OffsetFetch(answer));
     }
 
     fn hide_unstable(&self, call: &Call<'_>, topic: &mut OffsetFetchResponseTopics) {

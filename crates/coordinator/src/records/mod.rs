@@ -17,6 +17,9 @@ use protocol::{DecodeError, EncodeError};
 pub(crate) use self::decode::Fields;
 pub(crate) use self::encode::pair;
 
+/// The longest string that a record can hold.
+pub(crate) const NAME_BYTES_MAX: usize = 32_767;
+
 /// Why bytes are not a record, or a record cannot become bytes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {

@@ -2,7 +2,7 @@
 //!
 //! They are sent until each partition has committed its own: again after a failure, and at once to a new leader. Only
 //! the answer to the newest sending counts. Otherwise that copy could still be under way to the leader when the next
-//! transaction begins, and the first protocol would take it for the end of that one. A copy for a former leader is not
+//! transaction begins, and transaction protocol v1 would take it for the end of that one. A copy for a former leader is not
 //! waited for: it can do that harm only if that broker leads again before it arrives.
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use metadata::MetadataImage;
 use protocol::records::{EndTxnMarker, Marker, Outcome};
 use types::{ErrorCode, LeaderEpoch, NodeId, ProducerIdAndEpoch, TopicPartition};
 
-use super::state::{Protocol, Transaction, TransactionalId};
+use super::state::{Transaction, TransactionVersion, TransactionalId};
 
 /// Between two attempts for one transaction. A new leader is tried at once.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
@@ -47,7 +47,7 @@ pub(super) struct Deliveries {
 struct Delivery {
     producer: ProducerIdAndEpoch,
     outcome: Outcome,
-    protocol: Protocol,
+    protocol: TransactionVersion,
     /// The partitions that lack it, and the sending that is under way to each.
     lacking: BTreeMap<TopicPartition, Option<Sent>>,
     retry_at: Option<Duration>,
@@ -67,11 +67,6 @@ impl Deliveries {
             next_number,
             retry_at: None,
         }
-    }
-
-    /// The number that no sending has had yet.
-    pub(super) const fn next_number(&self) -> u64 {
-        self.next_number
     }
 
     /// The transaction's outcome is committed. [`Deliveries::send`] follows.
@@ -113,7 +108,7 @@ impl Deliveries {
                 outcome: delivery.outcome,
                 coordinator_epoch: coordinator_epoch.0,
             },
-            bumps_epoch: delivery.protocol == Protocol::Second,
+            bumps_epoch: delivery.protocol == TransactionVersion::V2,
         };
         let mut by_leader: BTreeMap<NodeId, Markers> = BTreeMap::new();
         delivery.lacking.retain(|partition, sent| {

@@ -9,7 +9,7 @@
 //!                             └────────────────────────────────────────── InitProducerId ────────────────────┘
 //! ```
 //!
-//! `rules` says what a request changes, [`HostedShard`] when that is written, answered and carried out.
+//! `rules` decides what a request changes. [`TransactionShard`] writes the change, responds and sends the markers.
 //!
 //! # Invariants
 //!
@@ -20,49 +20,36 @@
 //! - The next transaction begins only after the last marker of the one before.
 //! - Ending a transaction in its producer's place raises the epoch, which its markers carry to the partitions.
 
-mod host;
 mod markers;
+mod parked;
 mod record;
 mod request;
 mod rules;
-mod serving;
 mod shard;
 mod state;
 mod table;
 #[cfg(test)]
 mod tests;
-mod waiting;
 
-pub use host::{Context, Host, Settings};
 pub use markers::Markers;
 pub use record::Record;
-pub use request::{Answer, Request};
-pub use shard::HostedShard;
-pub use state::{Phase, Protocol, Transaction, TransactionalId};
+pub use request::{Request, TransactionResponse};
+pub use shard::{TransactionAction, TransactionSettings, TransactionShard};
+pub use state::{Phase, Transaction, TransactionVersion, TransactionalId};
 pub use table::{Filter, Table};
-
-use metadata::{MetadataImage, PartitionRegistration};
-use types::PartitionIndex;
 
 pub use types::TRANSACTIONS_TOPIC;
 
-/// The partition that keeps the id, as Kafka chooses it; `None` while the topic does not exist.
-#[must_use]
-pub fn partition_of(image: &MetadataImage, id: &str) -> Option<PartitionIndex> {
-    let count = image.topic(TRANSACTIONS_TOPIC)?.partition_count();
-    let count = PartitionIndex::try_from(count).ok().filter(|it| *it > 0)?;
-    Some(crate::place::as_kafka(crate::place::java_hash(id), count))
-}
+use metadata::{MetadataImage, PartitionRegistration};
 
-/// The registration of that partition. Its leader is the id's coordinator.
+use crate::runtime::CoordinatorShard;
+
+/// The registration of the id's partition, whose leader is the id's coordinator.
 #[must_use]
 pub fn registration_of<'a>(
     image: &'a MetadataImage,
     id: &str,
 ) -> Option<&'a PartitionRegistration> {
-    Some(
-        image
-            .topic(TRANSACTIONS_TOPIC)?
-            .partition(partition_of(image, id)?)?,
-    )
+    let index = TransactionShard::partition_for(image, id)?;
+    Some(image.topic(TRANSACTIONS_TOPIC)?.partition(index)?)
 }

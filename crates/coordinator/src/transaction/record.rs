@@ -7,9 +7,9 @@ use bytes::Bytes;
 use protocol::data::transaction_log::{PartitionsSchema, TransactionLogKey, TransactionLogValue};
 use types::{ProducerId, ProducerIdAndEpoch, TopicPartition};
 
-use super::state::{Phase, Protocol, Transaction, TransactionalId};
-use crate::handover::KeyAndValue;
+use super::state::{Phase, Transaction, TransactionVersion, TransactionalId};
 use crate::records::{Fields, RecordError, pair};
+use crate::runtime::KeyAndValue;
 
 /// Kafka's state of an id that expires. It writes a tombstone instead, but the format has it.
 const DEAD: i8 = 6;
@@ -27,7 +27,7 @@ pub struct Record {
 
 impl Record {
     /// Key and value, at that level of `transaction.version`. Level 0 has the plain form, which has neither a former
-    /// epoch nor what the second protocol needs: such records are written in the flexible form at any level.
+    /// epoch nor what protocol v2 needs: such records are written in the flexible form at any level.
     ///
     /// # Errors
     /// [`RecordError::Unwritable`] if the id is longer than 32,767 bytes.
@@ -37,7 +37,8 @@ impl Record {
         };
         let transaction = self.transaction.as_ref();
         let is_flexible = level >= 1
-            || transaction.is_some_and(|it| it.protocol == Protocol::Second || it.former.is_some());
+            || transaction
+                .is_some_and(|it| it.protocol == TransactionVersion::V2 || it.former.is_some());
         let value = transaction.map(|it| value_of(it, is_flexible));
         let version = i16::from(is_flexible);
         pair(
@@ -129,18 +130,19 @@ fn transaction_of(value: &TransactionLogValue, phase: Phase) -> Transaction {
         partitions,
         started_ms: value.transaction_start_timestamp_ms,
         updated_ms: value.transaction_last_update_timestamp_ms,
-        protocol: Protocol::of_level(value.client_transaction_version),
+        protocol: TransactionVersion::of_level(value.client_transaction_version),
     }
 }
 
-/// Kafka does not write the former epoch. After an `EndTxn` of the second protocol it is the one before, which for epoch 0
+/// Kafka does not write the former epoch. After an `EndTxn` of protocol v2 it is the one before, which for epoch 0
 /// is the last one of the previous id.
 fn former_of(value: &TransactionLogValue, phase: Phase) -> Option<ProducerIdAndEpoch> {
     if !ProducerId(value.previous_producer_id).is_known() {
         return None;
     }
     let has_ended = matches!(phase, Phase::Prepare(_) | Phase::Complete(_));
-    let is_second = Protocol::of_level(value.client_transaction_version) == Protocol::Second;
+    let is_second =
+        TransactionVersion::of_level(value.client_transaction_version) == TransactionVersion::V2;
     let epoch = match value.last_producer_epoch {
         epoch @ 0.. => epoch,
         _ if !(has_ended && is_second) => return None,

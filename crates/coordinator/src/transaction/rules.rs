@@ -1,6 +1,6 @@
 //! What a request changes of one transactional id. No time, no log, no waiting.
 //!
-//! `EndTxn` of the second protocol, where "again" is the epoch before the last one:
+//! `EndTxn` of protocol v2, where "again" is the epoch before the last one:
 //!
 //! ```text
 //!                     abort      abort again     commit     commit again
@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
-use super::request::{Answer, Request};
-use super::state::{Phase, Protocol, Transaction};
+use super::request::{Request, TransactionResponse};
+use super::state::{Phase, Transaction, TransactionVersion};
 
 /// The highest epoch that a producer gets. The one above is kept for the markers that end or fence it.
 const EPOCH_MAX: i16 = i16::MAX - 1;
@@ -25,9 +25,9 @@ const EPOCH_MAX: i16 = i16::MAX - 1;
 #[derive(Debug)]
 pub(super) enum Decision {
     /// Nothing changes.
-    Answer(Answer),
+    Respond(TransactionResponse),
     /// This is written, and then answered.
-    Change(Transaction, Answer),
+    Change(Transaction, TransactionResponse),
     /// This abort is written, and the request is decided again when it is complete.
     AbortFirst(Transaction),
     /// The broker has no producer id at hand.
@@ -38,7 +38,7 @@ pub(super) enum Decision {
 pub(super) struct Rules<'a> {
     pub(super) now_ms: TimestampMs,
     /// The cluster's, by which transactions are aborted in their producer's place.
-    pub(super) protocol: Protocol,
+    pub(super) protocol: TransactionVersion,
     pub(super) new_producer_id: &'a mut dyn FnMut() -> Option<ProducerId>,
 }
 
@@ -54,9 +54,9 @@ impl Rules<'_> {
                 _,
             ) => self.init(known, *timeout_ms, *current),
             (Request::Describe, None) => Err(ErrorCode::TransactionalIdNotFound),
-            (Request::Describe, Some(known)) => {
-                Ok(Decision::Answer(Answer::Described(Box::new(known.clone()))))
-            }
+            (Request::Describe, Some(known)) => Ok(Decision::Respond(
+                TransactionResponse::Described(Box::new(known.clone())),
+            )),
             (_, None) => Err(ErrorCode::InvalidProducerIdMapping),
             (
                 Request::Add {
@@ -81,16 +81,16 @@ impl Rules<'_> {
                 },
                 Some(known),
             ) => match protocol {
-                Protocol::First => self.end_in_epoch(known, *producer, *outcome),
-                Protocol::Second => self.end_with_epoch(known, *producer, *outcome),
+                TransactionVersion::V1 => self.end_in_epoch(known, *producer, *outcome),
+                TransactionVersion::V2 => self.end_with_epoch(known, *producer, *outcome),
             },
         };
-        decided.unwrap_or_else(|code| Decision::Answer(Answer::Refused(code)))
+        decided.unwrap_or_else(|code| Decision::Respond(TransactionResponse::Refused(code)))
     }
 
-    /// The open transaction has passed its timeout. As in Kafka, only the second protocol lets its producer go on.
+    /// The open transaction has passed its timeout. As in Kafka, only protocol v2 lets its producer go on.
     pub(super) fn time_out(&mut self, open: &Transaction) -> Transaction {
-        let may_go_on = self.protocol == Protocol::Second;
+        let may_go_on = self.protocol == TransactionVersion::V2;
         let mut aborted = self.abort_in_place(open, may_go_on);
         if may_go_on && open.producer.epoch.0 >= EPOCH_MAX {
             // The abort does not wait for an id. Without one the producer has to call `InitProducerId`.
@@ -134,20 +134,23 @@ impl Rules<'_> {
             partitions: BTreeSet::new(),
             started_ms: -1,
             updated_ms: self.now_ms,
-            protocol: known.map_or(Protocol::First, |known| known.protocol),
+            protocol: known.map_or(TransactionVersion::V1, |known| known.protocol),
         };
-        Ok(Decision::Change(next, Answer::Producer(producer)))
+        Ok(Decision::Change(
+            next,
+            TransactionResponse::Producer(producer),
+        ))
     }
 
     fn add(
         &self,
         known: &Transaction,
         partitions: &[TopicPartition],
-        protocol: Protocol,
+        protocol: TransactionVersion,
     ) -> Decision {
         let is_open = known.phase == Phase::Ongoing;
         if is_open && partitions.iter().all(|it| known.partitions.contains(it)) {
-            return Decision::Answer(Answer::Added);
+            return Decision::Respond(TransactionResponse::Added);
         }
         let mut next = Transaction {
             former: None,
@@ -162,10 +165,10 @@ impl Rules<'_> {
             ..known.clone()
         };
         next.partitions.extend(partitions.iter().cloned());
-        Decision::Change(next, Answer::Added)
+        Decision::Change(next, TransactionResponse::Added)
     }
 
-    /// `EndTxn` of the first protocol: the epoch stays.
+    /// `EndTxn` of protocol v1: the epoch stays.
     fn end_in_epoch(
         &self,
         known: &Transaction,
@@ -173,18 +176,18 @@ impl Rules<'_> {
         outcome: Outcome,
     ) -> Result<Decision, ErrorCode> {
         check(known, producer)?;
-        let answer = Answer::Producer(producer);
+        let answer = TransactionResponse::Producer(producer);
         match known.phase {
             Phase::Ongoing => Ok(Decision::Change(
-                self.prepared(known, outcome, Protocol::First),
+                self.prepared(known, outcome, TransactionVersion::V1),
                 answer,
             )),
-            Phase::Complete(earlier) if earlier == outcome => Ok(Decision::Answer(answer)),
+            Phase::Complete(earlier) if earlier == outcome => Ok(Decision::Respond(answer)),
             _ => Err(ErrorCode::InvalidTxnState),
         }
     }
 
-    /// `EndTxn` of the second protocol: the markers and the next transaction have the next epoch.
+    /// `EndTxn` of protocol v2: the markers and the next transaction have the next epoch.
     fn end_with_epoch(
         &mut self,
         known: &Transaction,
@@ -196,7 +199,9 @@ impl Rules<'_> {
             && known.producer.epoch.0 <= EPOCH_MAX
         {
             return match earlier == outcome {
-                true => Ok(Decision::Answer(Answer::Producer(known.producer))),
+                true => Ok(Decision::Respond(TransactionResponse::Producer(
+                    known.producer,
+                ))),
                 false => Err(ErrorCode::InvalidTxnState),
             };
         }
@@ -214,7 +219,7 @@ impl Rules<'_> {
             } else {
                 self.now_ms
             },
-            ..self.prepared(known, outcome, Protocol::Second)
+            ..self.prepared(known, outcome, TransactionVersion::V2)
         };
         let mut answer = next.producer;
         if producer.epoch.0 >= EPOCH_MAX {
@@ -224,7 +229,10 @@ impl Rules<'_> {
             next.next_id = Some(id);
             answer = ProducerIdAndEpoch::new(id.0, 0);
         }
-        Ok(Decision::Change(next, Answer::Producer(answer)))
+        Ok(Decision::Change(
+            next,
+            TransactionResponse::Producer(answer),
+        ))
     }
 
     /// Aborts without the producer's `EndTxn`. It may still be writing, so the markers have a higher epoch.
@@ -236,7 +244,12 @@ impl Rules<'_> {
         }
     }
 
-    fn prepared(&self, known: &Transaction, outcome: Outcome, protocol: Protocol) -> Transaction {
+    fn prepared(
+        &self,
+        known: &Transaction,
+        outcome: Outcome,
+        protocol: TransactionVersion,
+    ) -> Transaction {
         Transaction {
             phase: Phase::Prepare(outcome),
             updated_ms: self.now_ms,
@@ -259,7 +272,7 @@ fn check(known: &Transaction, producer: ProducerIdAndEpoch) -> Result<(), ErrorC
 
 fn verify(known: &Transaction, partitions: &[TopicPartition]) -> Decision {
     let belongs = partitions.iter().map(|it| known.partitions.contains(it));
-    Decision::Answer(Answer::Verified(belongs.collect()))
+    Decision::Respond(TransactionResponse::Verified(belongs.collect()))
 }
 
 const fn raised(producer: ProducerIdAndEpoch) -> ProducerIdAndEpoch {

@@ -47,22 +47,22 @@ impl Phase {
     }
 }
 
-/// The rules by which a producer and its coordinator speak.
+/// The version of the transaction protocol that a producer uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Protocol {
+pub enum TransactionVersion {
     /// `transaction.version` 0 and 1: the producer adds its partitions, and keeps its epoch from one transaction to the next.
-    First,
+    V1,
     /// `transaction.version` 2 (KIP-890): leaders add the partitions, and each transaction has an epoch of its own.
-    Second,
+    V2,
 }
 
-impl Protocol {
+impl TransactionVersion {
     /// That of a level of `transaction.version`.
     #[must_use]
     pub const fn of_level(level: i16) -> Self {
         match level {
-            ..=1 => Self::First,
-            2.. => Self::Second,
+            ..=1 => Self::V1,
+            2.. => Self::V2,
         }
     }
 
@@ -70,8 +70,8 @@ impl Protocol {
     #[must_use]
     pub const fn level(self) -> i8 {
         match self {
-            Self::First => 0,
-            Self::Second => 2,
+            Self::V1 => 0,
+            Self::V2 => 2,
         }
     }
 }
@@ -97,7 +97,7 @@ pub struct Transaction {
     /// When it last changed. Wall clock.
     pub updated_ms: TimestampMs,
     /// By which rules it was begun or, once it has ended, was ended.
-    pub protocol: Protocol,
+    pub protocol: TransactionVersion,
 }
 
 impl Transaction {

@@ -11,8 +11,8 @@ use types::{ProducerId, TimestampMs};
 
 use super::record::Record;
 use super::state::{Phase, Transaction, TransactionalId};
-use crate::env::Now;
 use crate::records::RecordError;
+use crate::runtime::CoordinatorTime;
 
 /// What the log of a partition says. An id costs nothing until it is asked about or its deadline has come.
 #[derive(Debug, Default)]
@@ -60,7 +60,7 @@ impl Table {
     }
 
     /// The shard serves from now on: what is left of each id's time is counted from the wall clock.
-    pub(super) fn begin(&mut self, now: Now, expiration: Duration) {
+    pub(super) fn begin(&mut self, now: CoordinatorTime, expiration: Duration) {
         for (id, entry) in &mut self.entries {
             entry.deadline = deadline_of(&entry.transaction, now, expiration);
             let deadline = entry.deadline.map(|at| (at, Arc::clone(id)));
@@ -69,7 +69,7 @@ impl Table {
     }
 
     /// A record was decided.
-    pub(super) fn apply(&mut self, record: Record, now: Now, expiration: Duration) {
+    pub(super) fn apply(&mut self, record: Record, now: CoordinatorTime, expiration: Duration) {
         let deadline = match (self.entries.get(&record.id), &record.transaction) {
             // The wall clock may have jumped since it began.
             (Some(known), Some(next))
@@ -111,7 +111,11 @@ impl Table {
 }
 
 /// A clock that was ahead when the record was written does not make the time longer.
-fn deadline_of(transaction: &Transaction, now: Now, expiration: Duration) -> Option<Duration> {
+fn deadline_of(
+    transaction: &Transaction,
+    now: CoordinatorTime,
+    expiration: Duration,
+) -> Option<Duration> {
     let millis = |ms: i64| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
     let (since_ms, time) = match transaction.phase {
         Phase::Ongoing => (

@@ -1,23 +1,24 @@
-//! A shard on a host that the tests control.
+//! A transaction shard on an in-memory partition.
 
 mod epochs;
 mod life;
 mod records;
 
+use std::cell::{RefCell, RefMut};
+use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use metadata::feature::TRANSACTION_VERSION;
-use metadata::{MetadataRecord, replay, v1};
+use metadata::{Delta, MetadataImage, MetadataRecord, replay, v1};
 use protocol::records::Outcome::{self, Abort, Commit};
-use types::{ErrorCode, LeaderEpoch, Offset, ProducerId, ProducerIdAndEpoch, TopicPartition};
+use types::{ErrorCode, ProducerId, ProducerIdAndEpoch, TopicPartition};
 
 use super::*;
-use crate::Now;
-use crate::handover::KeyAndValue;
-use crate::host::Refusal;
+use crate::runtime::testing::{TestPartition, TestRuntime};
+use crate::runtime::{CoordinatorTime, ShardContext, ShardRuntime};
 
-const SETTINGS: Settings = Settings {
+const SETTINGS: TransactionSettings = TransactionSettings {
     timeout_max: Duration::from_mins(15),
     id_expiration: Duration::from_hours(1),
     commit_timeout: Duration::from_secs(5),
@@ -25,81 +26,34 @@ const SETTINGS: Settings = Settings {
 const TIMEOUT_MS: i32 = 60_000;
 const ID: &str = "id";
 
+/// What the shard's actions reach.
 #[derive(Default)]
 struct Broker {
-    log: Vec<KeyAndValue>,
-    batch_count: usize,
-    refusal: Option<Refusal>,
-    is_cut_off: bool,
-    epoch: i32,
-    appends_fail: bool,
     lacks_ids: bool,
     last_id: i64,
-    load_count: usize,
     sent: Vec<Markers>,
     timed_out: Vec<String>,
-    answers: Vec<Answer>,
 }
 
-impl Host for Broker {
-    type Client = ();
-
-    fn may_write(&mut self) -> Result<(), Refusal> {
-        self.refusal.map_or(Ok(()), Err)
-    }
-
-    fn surely_leads(&mut self) -> bool {
-        !self.is_cut_off
-    }
-
-    fn leader_epoch(&mut self) -> LeaderEpoch {
-        LeaderEpoch(self.epoch)
-    }
-
-    fn append(&mut self, records: Vec<KeyAndValue>, _now: Now) -> Option<Offset> {
-        assert_eq!(self.refusal, None, "it was not asked");
-        if self.appends_fail {
-            return None;
+impl Broker {
+    fn perform(&mut self, action: TransactionAction<'_>) {
+        match action {
+            TransactionAction::AllocateProducerId(id) => {
+                self.last_id += i64::from(!self.lacks_ids);
+                *id = (!self.lacks_ids).then_some(ProducerId(self.last_id));
+            }
+            TransactionAction::SendMarkers(markers) => self.sent.push(markers),
+            TransactionAction::ReportTimeout(id, _) => self.timed_out.push(id.to_owned()),
         }
-        self.log.extend(records);
-        self.batch_count += 1;
-        Offset::try_from(self.log.len()).ok()
-    }
-
-    fn load(&mut self) {
-        self.load_count += 1;
-    }
-
-    fn new_producer_id(&mut self) -> Option<ProducerId> {
-        self.last_id += i64::from(!self.lacks_ids);
-        (!self.lacks_ids).then_some(ProducerId(self.last_id))
-    }
-
-    fn send_markers(&mut self, markers: Markers) {
-        self.sent.push(markers);
-    }
-
-    fn on_timed_out(&mut self, id: &str, _aborted: &Transaction) {
-        self.timed_out.push(id.to_owned());
-    }
-
-    fn answer(&mut self, (): (), answer: Answer) {
-        self.answers.push(answer);
-    }
-
-    fn is_gone((): &()) -> bool {
-        false
     }
 }
 
 /// Topic "t" has the partitions 0 and 1, led by the brokers 0 and 1.
 struct Scene {
-    shard: HostedShard<()>,
-    broker: Broker,
+    owner: TestRuntime<TransactionShard>,
+    broker: Rc<RefCell<Broker>>,
     image: MetadataImage,
     now: Duration,
-    committed: Offset,
-    due: Option<Duration>,
 }
 
 fn partition(index: i32, leader: Option<i32>) -> v1::Partition {
@@ -113,7 +67,7 @@ fn partition(index: i32, leader: Option<i32>) -> v1::Partition {
     }
 }
 
-fn image(level: i32, leaders: &[Option<i32>]) -> MetadataImage {
+fn image(level: i32, leaders: &[Option<i32>]) -> (MetadataImage, Delta) {
     let name = TRANSACTION_VERSION.to_owned();
     let topic = v1::Topic {
         name: "t".to_owned(),
@@ -127,17 +81,15 @@ fn image(level: i32, leaders: &[Option<i32>]) -> MetadataImage {
             .zip(leaders)
             .map(|(index, leader)| partition(index, *leader).into()),
     );
-    replay(&MetadataImage::empty(), 0, &records)
-        .expect("records that fit")
-        .0
+    replay(&MetadataImage::empty(), 0, &records).expect("records that fit")
 }
 
 const fn producer(id: i64, epoch: i16) -> ProducerIdAndEpoch {
     ProducerIdAndEpoch::new(id, epoch)
 }
 
-const fn is(id: i64, epoch: i16) -> Answer {
-    Answer::Producer(producer(id, epoch))
+const fn is(id: i64, epoch: i16) -> TransactionResponse {
+    TransactionResponse::Producer(producer(id, epoch))
 }
 
 const fn init(current: Option<ProducerIdAndEpoch>) -> Request {
@@ -155,7 +107,7 @@ fn partitions(indexes: &[i32]) -> Vec<TopicPartition> {
 }
 
 fn add(producer: ProducerIdAndEpoch, indexes: &[i32]) -> Request {
-    let (partitions, protocol) = (partitions(indexes), Protocol::Second);
+    let (partitions, protocol) = (partitions(indexes), TransactionVersion::V2);
     Request::Add {
         producer,
         partitions,
@@ -167,20 +119,20 @@ const fn end(producer: ProducerIdAndEpoch, outcome: Outcome) -> Request {
     Request::End {
         producer,
         outcome,
-        protocol: Protocol::Second,
+        protocol: TransactionVersion::V2,
     }
 }
 
 impl Scene {
     fn new(level: i32) -> Self {
         let mut scene = Self {
-            shard: HostedShard::loading(LeaderEpoch(0)),
-            broker: Broker::default(),
-            image: image(level, &[Some(0), Some(1)]),
+            owner: TestRuntime::new(),
+            broker: Rc::default(),
+            image: image(level, &[Some(0), Some(1)]).0,
             now: Duration::from_secs(1),
-            committed: 0,
-            due: None,
         };
+        let broker = Rc::clone(&scene.broker);
+        scene.owner.partition.perform = Box::new(move |action| broker.borrow_mut().perform(action));
         scene.load();
         scene
     }
@@ -189,78 +141,104 @@ impl Scene {
     fn open(level: i32) -> Self {
         let mut scene = Self::new(level);
         assert_eq!(scene.call(init(None)), is(1, 0));
-        assert_eq!(scene.call(add(producer(1, 0), &[0, 1])), Answer::Added);
+        assert_eq!(
+            scene.call(add(producer(1, 0), &[0, 1])),
+            TransactionResponse::Added
+        );
         scene
     }
 
-    fn visit(&mut self, act: impl FnOnce(&mut HostedShard<()>, &mut Broker, &Context<'_>)) {
+    fn broker(&self) -> RefMut<'_, Broker> {
+        self.broker.borrow_mut()
+    }
+
+    fn run<T>(
+        &mut self,
+        event: impl FnOnce(
+            &mut ShardRuntime<TransactionShard, u64>,
+            &mut TestPartition<TransactionShard>,
+            &ShardContext<'_, TransactionSettings>,
+        ) -> T,
+    ) -> T {
         let wall_ms = i64::try_from(self.now.as_millis()).expect("short");
-        let at = Context {
-            now: Now {
+        let cx = ShardContext {
+            now: CoordinatorTime {
                 monotonic: self.now,
                 wall_ms,
             },
             image: &self.image,
             settings: &SETTINGS,
         };
-        act(&mut self.shard, &mut self.broker, &at);
-        self.due = self
-            .shard
-            .on_high_watermark(&mut self.broker, &at, self.committed);
+        self.owner.run(&cx, event)
     }
 
-    fn log_end(&self) -> Offset {
-        Offset::try_from(self.broker.log.len()).expect("short")
+    fn table(&self) -> &Table {
+        self.owner.runtime.active_shard().expect("loaded").table()
+    }
+
+    fn due(&self) -> Option<Duration> {
+        self.owner.runtime.next_deadline()
     }
 
     fn load(&mut self) {
-        let (mut table, end) = (Table::default(), self.log_end());
-        for (key, value) in &self.broker.log {
-            table.replay(key, value.as_ref()).expect("our own");
-        }
-        self.visit(|shard, _, _| shard.on_loaded(table, end));
+        let shard = self.owner.replayed(0, &self.image);
+        let end = self.owner.partition.end();
+        self.run(|runtime, log, cx| runtime.on_loaded(log, cx, shard, end));
     }
 
     /// Another broker takes over, with all that is in the log.
     fn fail_over(&mut self) {
-        self.visit(|shard, broker, _| shard.end(broker));
-        self.broker.epoch += 1;
-        self.shard = HostedShard::loading(LeaderEpoch(self.broker.epoch));
-        self.broker.sent.clear();
+        self.owner.elect_another_leader();
+        self.broker().sent.clear();
         self.load();
     }
 
+    fn change_leaders(&mut self, leaders: &[Option<i32>]) {
+        let delta;
+        (self.image, delta) = image(2, leaders);
+        self.run(|runtime, log, cx| runtime.on_metadata(log, cx, &delta));
+    }
+
     fn ask(&mut self, request: Request) {
-        self.visit(|shard, broker, at| shard.ask(broker, at, ID, request, ()));
+        if let Err(code) = self.run(|runtime, log, cx| runtime.handle(log, cx, (ID, request), 0)) {
+            (self.owner.responses).push((0, Some(TransactionResponse::Refused(code))));
+        }
     }
 
     fn commit_all(&mut self) {
-        while self.committed < self.log_end() {
-            self.committed = self.log_end();
-            self.visit(|_, _, _| ());
+        while self.owner.partition.high_watermark < self.owner.partition.end() {
+            self.run(|_, log, _| log.high_watermark = log.end());
         }
     }
 
     fn answer_markers(&mut self, markers: &Markers, code: ErrorCode) {
         let codes = vec![code; markers.partitions.len()];
-        self.visit(|shard, broker, at| shard.on_markers_written(broker, at, markers, &codes));
+        self.run(|runtime, log, cx| {
+            runtime.execute(log, cx, |shard, step| {
+                shard.on_markers_written(step, markers, &codes)
+            });
+        });
     }
 
     /// Followers and leaders do all that they were asked for. Returns the markers.
     fn settle(&mut self) -> Vec<Markers> {
         self.commit_all();
-        let sent = std::mem::take(&mut self.broker.sent);
+        let sent = std::mem::take(&mut self.broker().sent);
         sent.iter()
             .for_each(|it| self.answer_markers(it, ErrorCode::None));
         self.commit_all();
         sent
     }
 
-    fn answers(&mut self) -> Vec<Answer> {
-        std::mem::take(&mut self.broker.answers)
+    fn answers(&mut self) -> Vec<TransactionResponse> {
+        let moved = || TransactionResponse::Refused(ErrorCode::NotCoordinator);
+        let responses = self.owner.responses.drain(..);
+        responses
+            .map(|(_, response)| response.unwrap_or_else(moved))
+            .collect()
     }
 
-    fn call(&mut self, request: Request) -> Answer {
+    fn call(&mut self, request: Request) -> TransactionResponse {
         self.ask(request);
         self.settle();
         let [answer] = self.answers().try_into().expect("one answer");
@@ -269,13 +247,13 @@ impl Scene {
 
     fn pass(&mut self, ms: i32) {
         self.now += Duration::from_millis(ms.try_into().expect("positive"));
-        while self.due.is_some_and(|due| due <= self.now) {
-            self.visit(|shard, broker, at| shard.on_time(broker, at));
+        while self.due().is_some_and(|due| due <= self.now) {
+            self.run(|runtime, log, cx| runtime.on_timer(log, cx));
         }
     }
 
     fn logged(&self) -> Vec<&'static str> {
-        let records = self.broker.log.iter();
+        let records = self.owner.partition.log.iter();
         let records = records.map(|(key, value)| {
             Record::decode(key, value.as_ref())
                 .expect("whole")

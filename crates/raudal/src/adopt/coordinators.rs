@@ -4,8 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use coordinator::runtime::{ReplayEntry, read_entries};
 use coordinator::transaction::{self, Phase, TRANSACTIONS_TOPIC};
-use coordinator::{Entry, OFFSETS_TOPIC, Record, read_entries};
+use coordinator::{OFFSETS_TOPIC, Record};
 use protocol::records::{Batch, Outcome};
 use types::ProducerId;
 
@@ -51,12 +52,12 @@ impl Coordinators {
             _ => return,
         };
         let read = read_entries(batch, 0, |entry| match entry {
-            Entry::Record(key, value) => self.set(key.to_vec(), decode(key, value)),
-            Entry::Pending(producer, key, value) => {
+            ReplayEntry::Record(key, value) => self.set(key.to_vec(), decode(key, value)),
+            ReplayEntry::Pending(producer, key, value) => {
                 let pending = self.pending.entry(producer).or_default();
                 pending.push((key.to_vec(), decode(key, value)));
             }
-            Entry::Marker(producer, outcome) => {
+            ReplayEntry::Marker(producer, outcome) => {
                 let pending = self.pending.remove(&producer);
                 for (key, kept) in pending
                     .filter(|_| outcome == Outcome::Commit)

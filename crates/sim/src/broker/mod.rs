@@ -38,7 +38,7 @@ use replication::{IsrWatch, Lane, Leader, Link, Proposal, Receiver, Sender, Urge
 use rpc::Registration;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 
-use crate::group::Host;
+use crate::group::BrokerGroups;
 use crate::log::Record;
 use crate::message::Key;
 use crate::net::ConnId;
@@ -82,9 +82,9 @@ pub struct Broker {
     /// When it was asked to stop.
     pub stops_since: Option<Duration>,
     /// The groups that it coordinates.
-    pub groups: Host,
+    pub groups: BrokerGroups,
     /// What it does for transactions.
-    pub transactions: transaction::Host,
+    pub transactions: transaction::BrokerTransactions,
     next_number: u64,
 }
 
@@ -112,7 +112,7 @@ impl Replica {
 
     /// The epoch since which it leads without a break, if it leads.
     #[must_use]
-    pub fn led_since(&self) -> Option<LeaderEpoch> {
+    pub fn elected_epoch(&self) -> Option<LeaderEpoch> {
         self.state.leading().map(replication::Leadership::since)
     }
 }
@@ -139,8 +139,8 @@ impl Broker {
             is_full: false,
             unled: BTreeSet::new(),
             stops_since: None,
-            groups: Host::default(),
-            transactions: transaction::Host::default(),
+            groups: BrokerGroups::default(),
+            transactions: transaction::BrokerTransactions::default(),
             next_number: 0,
         }
     }

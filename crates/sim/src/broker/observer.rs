@@ -170,8 +170,7 @@ impl World {
             self.assign(id, key, topic_number(topic.name()), partition, min_isr);
         }
         self.apply_min_isr(id, &image);
-        self.show_topics_to_groups(id, &delta);
-        self.show_topics_to_transactions(id, &delta);
+        self.show_metadata_to_coordinators(id, &delta);
         self.drop_strays(id, &image);
         self.retry_parked(id);
         if !delta.brokers.is_empty() {
@@ -193,8 +192,7 @@ impl World {
                 continue;
             };
             let followers = followers(&replica);
-            self.resign_groups(id, key);
-            self.resign_transactions(id, key);
+            self.unload_coordinator(id, key);
             self.refuse_waiters(id, replica.waiters);
             self.touch_all(id, key, followers);
             if let Some(machine) = self.machines.get_mut(&id)
@@ -276,8 +274,7 @@ impl World {
     fn on_left(&mut self, id: NodeId, key: Key) {
         let replica = self.replica(id, key);
         let waiters = replica.map(|(replica, _)| std::mem::take(&mut replica.waiters));
-        self.resign_groups(id, key);
-        self.resign_transactions(id, key);
+        self.unload_coordinator(id, key);
         self.refuse_waiters(id, waiters.unwrap_or_default());
     }
 
@@ -346,8 +343,7 @@ impl World {
         self.ask_sync(id, key);
         self.check_new_leader(id, key, epoch);
         if !leads_on {
-            self.host_groups(id, key, epoch);
-            self.host_transactions(id, key, epoch);
+            self.load_coordinator(id, key, epoch);
         }
         self.on_moved(id, key, Some(moved), Marks::new());
     }

@@ -13,7 +13,7 @@ use super::Broker;
 use super::former::{id_of, is_former};
 use crate::draw::ms;
 use crate::event::{Event, Timer};
-use crate::group::Host;
+use crate::group::BrokerGroups;
 use crate::message::{Ask, Message};
 use crate::mutant::{self, Glue};
 use crate::say;
@@ -183,8 +183,7 @@ impl World {
         if broker.epoch.is_some() && broker.stops_since.is_none() {
             broker.stops_since = Some(now);
             say!(self, id, "asks to stop");
-            self.resign_all_groups(id);
-            self.resign_all_transactions(id);
+            self.close_coordinators(id);
         }
     }
 
@@ -234,8 +233,8 @@ impl World {
         broker.replicas.clear();
         broker.to_followers.clear();
         broker.from_leaders.clear();
-        broker.groups = Host::default();
-        broker.transactions = transaction::Host::default();
+        broker.groups = BrokerGroups::default();
+        broker.transactions = transaction::BrokerTransactions::default();
         self.truth.unheard.extend(unheard);
     }
 

@@ -110,8 +110,7 @@ impl World {
         for waiter in committed {
             self.produced(id, waiter.request, Ok(waiter.offset));
         }
-        self.settle_groups(id, key);
-        self.settle_transactions(id, key, high_watermark);
+        self.settle_coordinators(id, key, high_watermark);
     }
 
     /// Clients that wait are told that the outcome is unknown.

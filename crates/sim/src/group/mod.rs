@@ -1,36 +1,34 @@
 //! Consumer groups: the real coordinators on simulated brokers, and members of both protocols.
 //!
 //! ```text
-//! plan.rs     which groups there are, and what differs from a run without
-//! hosted.rs   what the shards on a broker ask of it, and when they are looked at
-//! append.rs   what a shard decided, as one batch of its partition
-//! member.rs   a member: asks, waits, hangs, dies, comes back
-//! classic.rs  what it says in the classic protocol
-//! modern.rs   what it says in the new one (KIP-848)
-//! offsets.rs  what it commits and fetches
+//! plan.rs      which groups there are, and what differs from a run without
+//! shard.rs     requests to the shards, and what their records and responses mean for the invariants
+//! member.rs    a member: asks, waits, hangs, dies, comes back
+//! classic.rs   what it says in the classic protocol
+//! modern.rs    what it says in the new one (KIP-848)
+//! offsets.rs   what it commits and fetches
 //! ```
 //!
 //! A record of the simulated log stands for one batch of a shard: its number leads to the bytes, which are
 //! what the real code wrote.
 
-pub mod append;
 pub mod classic;
-pub mod hosted;
 pub mod member;
 pub mod modern;
 pub mod offsets;
 pub mod plan;
+mod shard;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use coordinator::Request;
-use coordinator::host::HostedShard;
+use coordinator::GroupShard;
 use metadata::MetadataImage;
 use replication::{Heard, Lease};
 use rpc::HeartbeatAnswer;
-use types::{LeaderEpoch, NodeId, Offset, PartitionIndex};
+use types::{NodeId, Offset, PartitionIndex};
 
+use crate::coordinators::ShardSlots;
 use crate::draw::ms;
 use crate::log::Batch;
 use crate::message::Key;
@@ -72,32 +70,14 @@ impl Groups {
 
 /// A broker's groups. They die with its process.
 #[derive(Debug, Default)]
-pub struct Host {
-    hosted: BTreeMap<Key, Hosted>,
-    lease: Lease,
+pub struct BrokerGroups {
+    shards: ShardSlots<GroupShard>,
+    pub(crate) lease: Lease,
     /// When heartbeats were sent that were not answered yet.
     beats: BTreeMap<u64, Duration>,
 }
 
-/// A shard, for as long as the broker leads its partition.
-#[derive(Debug)]
-struct Hosted {
-    /// The epoch in which the broker began to lead.
-    led_since: LeaderEpoch,
-    shard: HostedShard<Client>,
-    /// When the shard wants to be looked at.
-    due: Option<Duration>,
-}
-
-/// A client that waits for an answer.
-#[derive(Debug)]
-struct Client {
-    id: NodeId,
-    number: u64,
-    request: Box<Request>,
-}
-
-impl Host {
+impl BrokerGroups {
     /// A heartbeat is sent. With `wants_fence` others may lead by the time it is answered.
     pub fn on_beat_sent(&mut self, number: u64, now: Duration, wants_fence: bool) {
         if wants_fence {

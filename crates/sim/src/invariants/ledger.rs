@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bytes::Bytes;
-use coordinator::transaction::Protocol;
+use coordinator::transaction::TransactionVersion;
 use protocol::records::Outcome;
 use types::{Offset, ProducerId, ProducerIdAndEpoch};
 
@@ -38,7 +38,7 @@ pub(super) enum Written {
 pub(super) struct Transaction {
     pub(super) id: u8,
     pub(super) producer: ProducerIdAndEpoch,
-    pub(super) protocol: Protocol,
+    pub(super) protocol: TransactionVersion,
     /// What a chain has consumed for it.
     pub(super) inputs: Option<Range<Offset>>,
     /// What its `EndTxn` asks for, and whether a newer producer had its epoch by then.
@@ -82,7 +82,7 @@ impl Ledger {
         &mut self,
         id: u8,
         producer: ProducerIdAndEpoch,
-        protocol: Protocol,
+        protocol: TransactionVersion,
         inputs: Option<Range<Offset>>,
     ) -> usize {
         let mut earlier = self.transactions.iter_mut();

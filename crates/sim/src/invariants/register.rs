@@ -4,7 +4,7 @@
 //! Every committed offset has a number of its own, and stands in the log once. So the place in the log
 //! tells which of two is newer.
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use types::{NodeId, Offset, PartitionIndex};
 
 use super::Register;
@@ -43,8 +43,15 @@ impl Register {
 
 impl World {
     /// A coordinator answers: what it shows must be in its log, below what any leader called committed.
-    pub fn check_group_answer(&mut self, id: NodeId, key: Key, request: &Request, answer: &Answer) {
-        let (Request::OffsetFetch { .. }, Answer::OffsetFetch(answer)) = (request, answer) else {
+    pub fn check_group_answer(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        request: &Request,
+        answer: &GroupResponse,
+    ) {
+        let (Request::OffsetFetch { .. }, GroupResponse::OffsetFetch(answer)) = (request, answer)
+        else {
             return;
         };
         if self.truth.is_excused(key) {

@@ -1,7 +1,7 @@
 //! T1 and T2: `read_committed` shows all records of committed transactions and no others, before and after compaction.
 
 use bytes::Bytes;
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use protocol::records::Outcome;
 use types::{NodeId, Offset};
 
@@ -49,7 +49,7 @@ impl Truth {
     }
 
     /// A coordinator answers about a chain's group: an offset that it shows is one of a committed transaction.
-    pub fn on_position_shown(&mut self, id: NodeId, request: &Request, answer: &Answer) {
+    pub fn on_position_shown(&mut self, id: NodeId, request: &Request, answer: &GroupResponse) {
         let Reply::Position(shown) = of_group(answer) else {
             return;
         };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use coordinator::transaction::{Protocol, Settings};
+use coordinator::transaction::{TransactionSettings, TransactionVersion};
 
 /// The transactions of a run.
 #[derive(Clone, Debug)]
@@ -10,7 +10,7 @@ pub struct TransactionPlan {
     /// The transactional ids, in the order of their numbers.
     pub ids: Vec<IdPlan>,
     /// The coordinators' settings.
-    pub settings: Settings,
+    pub settings: TransactionSettings,
     /// How long a coordinator takes to read its log, at most.
     pub load_max: Duration,
     /// How often producers hang, die or give up: once in so many of their steps.
@@ -27,7 +27,7 @@ pub struct TransactionPlan {
 #[derive(Clone, Copy, Debug)]
 pub struct IdPlan {
     /// The newest protocol that its producers know.
-    pub protocol: Protocol,
+    pub protocol: TransactionVersion,
     /// Whether they consume, transform and produce.
     pub is_chain: bool,
     /// `transaction.timeout.ms`.

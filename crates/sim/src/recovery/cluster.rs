@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use controller::decide::{LogReports, Settings};
-use coordinator::{OFFSETS_TOPIC, Shard};
+use coordinator::runtime::ShardRuntime;
+use coordinator::{GroupShard, OFFSETS_TOPIC};
 use metadata::recovery::RecoveryState;
 use metadata::{MetadataImage, PartitionRegistration};
 use replication::{Leader, PartitionKey};
@@ -86,7 +87,7 @@ pub(super) struct BrokerProcess {
     /// Open logs of partitions that the restored metadata assign to other brokers.
     pub(super) unclaimed: BTreeMap<PartitionKey, TopicPartition>,
     /// Set while it leads `__consumer_offsets`.
-    pub(super) shard: Option<Shard>,
+    pub(super) shard: Option<ShardRuntime<GroupShard, i64>>,
 }
 
 #[derive(Debug)]

@@ -1,21 +1,72 @@
 //! A group's committed offsets, kept by the real coordinator in the log of `__consumer_offsets`. The group commits the
 //! current time as its offset, so a response shows when its offset was committed.
 
-use coordinator::{
-    Answer, Caller, Context, Loader, Now, OFFSETS_TOPIC, Record, Request, Settings, Shard, Token,
-    read_entries,
+use std::convert::Infallible;
+use std::time::Duration;
+
+use coordinator::runtime::{
+    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, PartitionWriter, ShardContext,
+    ShardRuntime, read_entries,
 };
+use coordinator::{Caller, GroupResponse, GroupShard, OFFSETS_TOPIC, Request, Settings};
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use replication::PartitionKey;
-use types::{Clock, NodeId, Offset, Uuid};
+use types::{Clock, ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch, TimestampMs, Uuid};
 
 use super::cluster::{RecoveryCluster, TOPIC};
 use super::ledger::read_batches;
 
 const GROUP: &str = "g";
+
+/// The leader of `__consumer_offsets` in this scene. Its appends never fail, and it has no transactions.
+struct RecoveryWriter<'c, 'p>(&'c mut RecoveryCluster<'p>, (NodeId, PartitionKey));
+
+impl PartitionWriter<GroupShard> for RecoveryWriter<'_, '_> {
+    fn check_writable(&mut self) -> Result<(), ErrorCode> {
+        Ok(())
+    }
+
+    fn has_leader_lease(&mut self) -> bool {
+        true
+    }
+
+    fn leader_epoch(&mut self) -> Option<LeaderEpoch> {
+        None
+    }
+
+    fn append(
+        &mut self,
+        records: EncodedRecords<'_>,
+        _now_ms: TimestampMs,
+    ) -> Result<Offset, AppendFailed> {
+        let mut end = Err(AppendFailed);
+        for record in records {
+            let (key, value) = record.expect("a small record");
+            end = Ok(self.0.append(self.1, Some(&key), value.as_deref()));
+        }
+        end
+    }
+
+    fn append_in_transaction(
+        &mut self,
+        _: EncodedRecords<'_>,
+        _: ProducerIdAndEpoch,
+        _: TimestampMs,
+    ) -> Result<Offset, ErrorCode> {
+        Err(ErrorCode::InvalidTxnState)
+    }
+
+    fn load(&mut self, _delay: Duration) {
+        unreachable!("nothing in this scene makes a shard reload");
+    }
+
+    fn perform(&mut self, action: Infallible) {
+        match action {}
+    }
+}
 
 impl RecoveryCluster<'_> {
     /// The leader of `__consumer_offsets`, and that partition.
@@ -37,59 +88,57 @@ impl RecoveryCluster<'_> {
     }
 
     pub(super) fn load_coordinator(&mut self, id: NodeId, key: PartitionKey) {
+        let mut shard = GroupShard::new(key.1, &self.image);
         let replica = self.replica_mut(id, key);
         let log = replica.log.lock();
-        let (end, high_watermark) = (log.log_end_offset(), replica.high_watermark);
-        let mut loader = Loader::new(None, 0);
+        let end = log.log_end_offset();
         for batch in read_batches(&log, log.log_start_offset(), end) {
             let read = read_entries(&batch, 0, |entry| {
-                loader.read(entry).expect("a coordinator's record");
+                shard.replay(entry).expect("a coordinator's record");
             });
             read.expect("a whole batch");
         }
         drop(log);
-        let mut shard = loader.finish();
-        shard.find_orphaned_offsets(&self.image);
-        self.process_mut(id).shard = Some(shard);
-        self.step_shard((id, key), |shard, at| {
-            shard.on_loaded(at, end, high_watermark);
-            Vec::new()
+        shard.finish_replay(&self.image);
+        self.process_mut(id).shard =
+            Some(ShardRuntime::new(LeaderEpoch(0), Duration::ZERO, |_| false));
+        self.step_shard((id, key), |runtime, writer, cx| {
+            runtime.on_loaded(writer, cx, shard, end);
         });
     }
 
-    /// Runs one step of the shard, appends its records, and returns the responses that are ready.
+    /// Runs one event on the shard, and returns the responses that are ready.
     fn step_shard(
         &mut self,
         (id, key): (NodeId, PartitionKey),
-        step: impl FnOnce(&mut Shard, &Context<'_>) -> Vec<Record>,
-    ) -> Vec<(Token, Answer)> {
+        event: impl FnOnce(
+            &mut ShardRuntime<GroupShard, i64>,
+            &mut RecoveryWriter<'_, '_>,
+            &ShardContext<'_, Settings>,
+        ),
+    ) -> Vec<(i64, Option<GroupResponse>)> {
         let (image, settings) = (self.image.clone(), Settings::default());
-        let at = Context {
-            now: Now {
+        let cx = ShardContext {
+            now: CoordinatorTime {
                 monotonic: self.clock.monotonic(),
                 wall_ms: self.clock.wall_ms(),
             },
             image: &image,
             settings: &settings,
         };
-        let mut shard = self.process_mut(id).shard.take().expect("it is loaded");
-        shard.on_high_watermark(&at, self.leading(id, key).high_watermark());
-        let records = step(&mut shard, &at);
-        let mut end = None;
-        for record in &records {
-            let (record_key, value) = record.encode().expect("a small record");
-            end = Some(self.append((id, key), Some(&record_key), value.as_deref()));
-        }
-        if let Some(end) = end {
-            shard.on_appended(&records, end);
-        }
-        let responses = shard.take_ready();
-        self.process_mut(id).shard = Some(shard);
+        let mut runtime = self.process_mut(id).shard.take().expect("it is loaded");
+        let high_watermark = self.leading(id, key).high_watermark();
+        let mut writer = RecoveryWriter(self, (id, key));
+        runtime.on_high_watermark(&mut writer, &cx, high_watermark);
+        event(&mut runtime, &mut writer, &cx);
+        runtime.on_high_watermark(&mut writer, &cx, high_watermark);
+        let responses = runtime.take_responses().collect();
+        self.process_mut(id).shard = Some(runtime);
         responses
     }
 
     /// The response, unless it has to wait for the high watermark.
-    fn ask_coordinator(&mut self, request: &Request) -> Option<Answer> {
+    fn ask_coordinator(&mut self, request: &Request) -> Option<GroupResponse> {
         let caller = Caller {
             client_id: GROUP.into(),
             client_host: "/client".into(),
@@ -97,12 +146,15 @@ impl RecoveryCluster<'_> {
             fresh_id: Uuid::ZERO,
             topic_filter: None,
         };
-        let token = Token(self.tick().unsigned_abs());
-        let responses = self.step_shard(self.coordinator()?, |shard, at| {
-            shard.handle(at, &caller, token, request)
+        let client = self.tick();
+        let mut handled = Ok(());
+        let responses = self.step_shard(self.coordinator()?, |runtime, writer, cx| {
+            handled = runtime.handle(writer, cx, (&caller, request), client);
         });
-        let response = responses.into_iter().find(|(found, _)| *found == token);
-        response.map(|(_, response)| response)
+        if let Err(code) = handled {
+            return Some(request.rejected(code));
+        }
+        responses.into_iter().find(|(found, _)| *found == client)?.1
     }
 
     pub(super) fn commit_offsets(&mut self) {
@@ -134,7 +186,9 @@ impl RecoveryCluster<'_> {
         let Some(coordinator) = self.coordinator() else {
             return;
         };
-        self.step_shard(coordinator, Shard::on_time);
+        self.step_shard(coordinator, |runtime, writer, cx| {
+            runtime.on_timer(writer, cx);
+        });
         for key in self.topic_keys() {
             let Some(stale_ms) = self.ledger(key).stale_commits_ms else {
                 continue;
@@ -158,7 +212,7 @@ impl RecoveryCluster<'_> {
             },
             require_stable: false,
         };
-        let Answer::OffsetFetch(group) = self.ask_coordinator(&request)? else {
+        let GroupResponse::OffsetFetch(group) = self.ask_coordinator(&request)? else {
             return None;
         };
         Some(group.topics.first()?.partitions.first()?.committed_offset)

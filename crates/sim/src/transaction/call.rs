@@ -1,6 +1,6 @@
 //! What clients and brokers ask of brokers about transactions.
 
-use coordinator::transaction::{Answer, Protocol, Request};
+use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
 use protocol::records::Marker;
 use storage::AbortedTransaction;
 use types::{ErrorCode, NodeId, Offset, ProducerIdAndEpoch, TopicId, TopicPartition};
@@ -51,7 +51,7 @@ pub struct Write {
     /// Who writes.
     pub producer: ProducerIdAndEpoch,
     /// By which rules.
-    pub protocol: Protocol,
+    pub protocol: TransactionVersion,
     /// The number of the transaction, which no broker knows.
     pub transaction: usize,
     /// What is written.
@@ -71,7 +71,7 @@ pub enum Content {
 #[derive(Clone, Debug)]
 pub enum Reply {
     /// A coordinator's.
-    Coordinated(Answer),
+    Coordinated(TransactionResponse),
     /// A code for each partition.
     Codes(Vec<ErrorCode>),
     /// The committed offset, -1 if there is none.
@@ -82,7 +82,7 @@ pub enum Reply {
 
 /// The process that waits for an answer.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Caller {
+pub(crate) struct Caller {
     pub(super) node: NodeId,
     pub(super) process: u32,
     /// Its number of the call.
@@ -90,13 +90,13 @@ pub(super) struct Caller {
 }
 
 /// What a group's answer says of the one partition that a chain consumes.
-pub(crate) fn of_group(answer: &coordinator::Answer) -> Reply {
+pub(crate) fn of_group(answer: &coordinator::GroupResponse) -> Reply {
     let (code, offset) = match answer {
-        coordinator::Answer::OffsetCommit(answer) => {
+        coordinator::GroupResponse::OffsetCommit(answer) => {
             let mut partitions = answer.topics.iter().flat_map(|it| &it.partitions);
             (partitions.next().map_or(-1, |it| it.error_code), None)
         }
-        coordinator::Answer::OffsetFetch(answer) => {
+        coordinator::GroupResponse::OffsetFetch(answer) => {
             let mut partitions = answer.topics.iter().flat_map(|it| &it.partitions);
             match partitions.next().filter(|_| answer.error_code == 0) {
                 Some(it) => (it.error_code, Some(it.committed_offset)),

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use coordinator::transaction::{Answer, Protocol, Request};
+use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
 use storage::{Admission, Standing};
 use types::{ErrorCode, NodeId, TopicPartition};
 
@@ -25,20 +25,21 @@ const ANSWER_WAIT: Duration = ms(2000);
 impl World {
     /// `Produce` or `TxnOffsetCommit` arrives.
     pub(super) fn on_transactional_write(&mut self, id: NodeId, caller: Caller, write: Write) {
-        let led_since = self.led_since(id, write.key);
-        let (Some(led_since), Some((_, log))) = (led_since, self.replica(id, write.key)) else {
+        let elected_epoch = self.elected_epoch(id, write.key);
+        let (Some(elected_epoch), Some((_, log))) = (elected_epoch, self.replica(id, write.key))
+        else {
             return self.refuse(id, caller, ErrorCode::NotLeaderOrFollower);
         };
         let joining = Joining {
             caller,
             write,
-            led_since,
+            elected_epoch,
             asked_at: log.end(),
         };
         match log.transactions.producers.standing(write.producer) {
             Standing::Open => self.admit(id, caller, write, Admission::Unasked),
             Standing::Fenced => self.refuse(id, caller, ErrorCode::InvalidProducerEpoch),
-            _ if write.protocol == Protocol::First && mutant::is(Glue::NoVerification) => {
+            _ if write.protocol == TransactionVersion::V1 && mutant::is(Glue::NoVerification) => {
                 self.admit(id, caller, write, Admission::Unchecked);
             }
             Standing::Outside { coordinator_epoch } => {
@@ -66,11 +67,11 @@ impl World {
         let topic = broker.image.topic_by_id(topic)?;
         let partitions = vec![TopicPartition::new(&**topic.name(), index)];
         let request = match protocol {
-            Protocol::First => Request::Verify {
+            TransactionVersion::V1 => Request::Verify {
                 producer,
                 partitions,
             },
-            Protocol::Second => Request::Add {
+            TransactionVersion::V2 => Request::Add {
                 producer,
                 partitions,
                 protocol,
@@ -93,24 +94,28 @@ impl World {
     /// The coordinator has answered, or will not.
     pub(super) fn on_joined(&mut self, id: NodeId, joining: Joining, reply: Option<Reply>) {
         let Joining { caller, write, .. } = joining;
-        if self.led_since(id, write.key) != Some(joining.led_since) {
+        if self.elected_epoch(id, write.key) != Some(joining.elected_epoch) {
             return self.refuse(id, caller, ErrorCode::NotLeaderOrFollower);
         }
         let answer = match reply {
             Some(Reply::Coordinated(answer)) => answer,
-            _ => Answer::Refused(ErrorCode::CoordinatorNotAvailable),
+            _ => TransactionResponse::Refused(ErrorCode::CoordinatorNotAvailable),
         };
         let code = match answer {
-            Answer::Verified(belongs) if belongs != [true] => ErrorCode::InvalidTxnState,
-            Answer::Added | Answer::Verified(_) => {
+            TransactionResponse::Verified(belongs) if belongs != [true] => {
+                ErrorCode::InvalidTxnState
+            }
+            TransactionResponse::Added | TransactionResponse::Verified(_) => {
                 let admission = Admission::Verified {
                     asked_at: joining.asked_at,
-                    bumps_epoch: write.protocol == Protocol::Second,
+                    bumps_epoch: write.protocol == TransactionVersion::V2,
                 };
                 return self.admit(id, caller, write, admission);
             }
-            Answer::Refused(ErrorCode::ProducerFenced) => ErrorCode::InvalidProducerEpoch,
-            Answer::Refused(code @ ErrorCode::InvalidProducerIdMapping) => code,
+            TransactionResponse::Refused(ErrorCode::ProducerFenced) => {
+                ErrorCode::InvalidProducerEpoch
+            }
+            TransactionResponse::Refused(code @ ErrorCode::InvalidProducerIdMapping) => code,
             _ => ErrorCode::NotEnoughReplicas,
         };
         self.note_unverified(id, write);

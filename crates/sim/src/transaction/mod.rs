@@ -5,7 +5,7 @@
 //! state.rs     what brokers and clients keep
 //! call.rs      what clients and brokers ask of brokers
 //! calling.rs   how that travels
-//! hosted.rs    what the shards on a broker ask of it, and when they are looked at
+//! shard.rs     requests to the shards, and the markers and producer ids that they ask for
 //! joining.rs   a leader asks the coordinator before it opens a transaction
 //! writing.rs   records, offsets and markers are appended, and answered once they are committed
 //! cleaning.rs  compaction, and producers that expire
@@ -16,18 +16,18 @@
 pub mod call;
 mod calling;
 mod cleaning;
-mod hosted;
 mod joining;
 pub mod plan;
 mod producer;
 mod reading;
+mod shard;
 mod state;
 mod writing;
 
 use metadata::MetadataImage;
 use types::PartitionIndex;
 
-pub use self::state::{Host, Transactions};
+pub use self::state::{BrokerTransactions, Transactions};
 use crate::group::OFFSETS;
 use crate::message::Key;
 use crate::plan::topic_name;

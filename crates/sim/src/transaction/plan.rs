@@ -1,6 +1,6 @@
 //! What differs in a run with transactions: a log for their coordinators, producers, compaction; few groups have members.
 
-use coordinator::transaction::{Protocol, Settings};
+use coordinator::transaction::{TransactionSettings, TransactionVersion};
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
@@ -104,10 +104,10 @@ impl Plan {
 
 impl TransactionPlan {
     fn of(draw: &mut Draw) -> Self {
-        let protocols: &[Protocol] = match draw.below(3) {
-            0 => &[Protocol::First],
-            1 => &[Protocol::Second],
-            _ => &[Protocol::First, Protocol::Second],
+        let protocols: &[TransactionVersion] = match draw.below(3) {
+            0 => &[TransactionVersion::V1],
+            1 => &[TransactionVersion::V2],
+            _ => &[TransactionVersion::V1, TransactionVersion::V2],
         };
         let count = draw.between(2, 4);
         let ids = (0..count).map(|_| IdPlan {
@@ -118,7 +118,7 @@ impl TransactionPlan {
         });
         Self {
             ids: ids.collect(),
-            settings: Settings {
+            settings: TransactionSettings {
                 timeout_max: ms(60_000),
                 id_expiration: *draw.of(&[ms(1500), ms(3_600_000), ms(3_600_000)]),
                 commit_timeout: ms(1000),

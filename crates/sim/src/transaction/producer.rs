@@ -17,7 +17,7 @@ mod open;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use coordinator::transaction::{Protocol, Request};
+use coordinator::transaction::{Request, TransactionVersion};
 use metadata::feature::TRANSACTION_VERSION;
 
 use super::call::Call;
@@ -182,7 +182,8 @@ impl World {
             Stage::New => {
                 let key = key_in(&image, TRANSACTIONS, id)?;
                 let level = image.feature_level(TRANSACTION_VERSION);
-                let protocol = Protocol::of_level(level.min(producer.plan.protocol.level().into()));
+                let protocol =
+                    TransactionVersion::of_level(level.min(producer.plan.protocol.level().into()));
                 producer.protocol.get_or_insert(protocol);
                 let request = Request::Init {
                     timeout_ms: producer.plan.timeout_ms,

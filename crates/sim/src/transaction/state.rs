@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use coordinator::transaction::{HostedShard, Markers, Protocol};
+use coordinator::transaction::{Markers, TransactionShard, TransactionVersion};
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch};
 
 use super::call::{Call, Caller, Write};
+use crate::coordinators::ShardSlots;
 use crate::message::Key;
 use crate::plan::IdPlan;
 
@@ -23,8 +24,8 @@ pub struct Transactions {
 
 /// What a broker does for transactions. It dies with its process.
 #[derive(Debug, Default)]
-pub struct Host {
-    pub(super) hosted: BTreeMap<Key, Hosted>,
+pub struct BrokerTransactions {
+    pub(super) shards: ShardSlots<TransactionShard>,
     /// Markers without an answer, by the number of their call, each with its shard.
     pub(super) sent: BTreeMap<u64, (Key, Markers)>,
     /// Writes about which a coordinator was asked, by the number of that call.
@@ -32,22 +33,12 @@ pub struct Host {
     pub(super) writing: Vec<Writing>,
 }
 
-/// A shard, for as long as the broker leads its partition.
-#[derive(Debug)]
-pub(super) struct Hosted {
-    /// The epoch in which the broker began to lead.
-    pub(super) led_since: LeaderEpoch,
-    pub(super) shard: HostedShard<Caller>,
-    /// When the shard wants to be looked at.
-    pub(super) due: Option<Duration>,
-}
-
 /// A write about which the coordinator was asked.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Joining {
     pub(super) caller: Caller,
     pub(super) write: Write,
-    pub(super) led_since: LeaderEpoch,
+    pub(super) elected_epoch: LeaderEpoch,
     /// Where the log ended then.
     pub(super) asked_at: Offset,
 }
@@ -66,7 +57,7 @@ pub(super) struct Producer {
     pub(super) id: u8,
     pub(super) plan: IdPlan,
     /// Chosen with its first call, by the cluster's level.
-    pub(super) protocol: Option<Protocol>,
+    pub(super) protocol: Option<TransactionVersion>,
     pub(super) current: Option<ProducerIdAndEpoch>,
     /// The next sequence for each partition, in this epoch.
     pub(super) sequences: BTreeMap<Key, i32>,

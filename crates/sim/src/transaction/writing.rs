@@ -21,9 +21,9 @@ use crate::world::World;
 
 impl World {
     /// The epoch since which a registered broker leads the partition, if it does.
-    pub(super) fn led_since(&mut self, id: NodeId, key: Key) -> Option<LeaderEpoch> {
+    pub(super) fn elected_epoch(&mut self, id: NodeId, key: Key) -> Option<LeaderEpoch> {
         self.broker(id).epoch?;
-        self.replica(id, key)?.0.led_since()
+        self.replica(id, key)?.0.elected_epoch()
     }
 
     /// The write goes to the log, whose rules have the last word.
@@ -175,7 +175,7 @@ impl World {
     }
 
     /// The partition has that high watermark. `None`: it is not led here any more.
-    pub(super) fn settle_writes(&mut self, id: NodeId, key: Key, high_watermark: Option<Offset>) {
+    pub(crate) fn settle_writes(&mut self, id: NodeId, key: Key, high_watermark: Option<Offset>) {
         let writing = self.broker(id).transactions.writing.iter_mut();
         for part in writing.flat_map(|it| &mut it.parts) {
             match (*part, high_watermark) {

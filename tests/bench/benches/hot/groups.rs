@@ -1,8 +1,13 @@
 //! One shard of `__consumer_offsets` with a thousand groups of one member each.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
-use coordinator::{Answer, Caller, Context, Now, Request, Settings, Shard, Token};
+use coordinator::runtime::{
+    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, PartitionWriter, ShardContext,
+    ShardRuntime,
+};
+use coordinator::{Caller, GroupResponse, GroupShard, Request, Settings};
 use divan::counter::ItemsCount;
 use divan::{Bencher, bench};
 use metadata::{MetadataImage, replay, v1};
@@ -10,21 +15,61 @@ use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use types::Uuid;
+use types::{ErrorCode, LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs, Uuid};
 
 use crate::input::NOW_MS;
 
 const GROUPS: usize = 1000;
 const TOPIC: Uuid = Uuid::from_bytes([5; 16]);
 
-/// A shard with what it needs, and the end of its log.
+/// A partition that counts batches and does not encode them.
+struct CountingWriter {
+    log_end_offset: Offset,
+}
+
+impl PartitionWriter<GroupShard> for CountingWriter {
+    fn check_writable(&mut self) -> Result<(), ErrorCode> {
+        Ok(())
+    }
+
+    fn has_leader_lease(&mut self) -> bool {
+        true
+    }
+
+    fn leader_epoch(&mut self) -> Option<LeaderEpoch> {
+        Some(LeaderEpoch(0))
+    }
+
+    fn append(&mut self, _: EncodedRecords<'_>, _: TimestampMs) -> Result<Offset, AppendFailed> {
+        self.log_end_offset += 1;
+        Ok(self.log_end_offset)
+    }
+
+    fn append_in_transaction(
+        &mut self,
+        _: EncodedRecords<'_>,
+        _: ProducerIdAndEpoch,
+        _: TimestampMs,
+    ) -> Result<Offset, ErrorCode> {
+        Err(ErrorCode::InvalidTxnState)
+    }
+
+    fn load(&mut self, _delay: Duration) {
+        unreachable!("no append fails");
+    }
+
+    fn perform(&mut self, action: Infallible) {
+        match action {}
+    }
+}
+
+/// A shard in its runtime.
 struct World {
-    shard: Shard,
+    runtime: ShardRuntime<GroupShard, ()>,
     image: MetadataImage,
     settings: Settings,
     caller: Caller,
-    log_end_offset: i64,
-    tokens: u64,
+    writer: CountingWriter,
     /// The member id and epoch of each group's member.
     members: Vec<(String, i32)>,
 }
@@ -39,7 +84,7 @@ impl World {
         };
         let replayed = replay(&MetadataImage::empty(), 1, &[topic.into()]);
         let mut world = Self {
-            shard: Shard::loading(),
+            runtime: ShardRuntime::new(LeaderEpoch(0), Duration::ZERO, |()| false),
             image: replayed.expect("records that fit").0,
             settings: Settings::default(),
             caller: Caller {
@@ -49,12 +94,13 @@ impl World {
                 fresh_id: Uuid::from_bytes([6; 16]),
                 topic_filter: None,
             },
-            log_end_offset: 0,
-            tokens: 0,
+            writer: CountingWriter { log_end_offset: 0 },
             members: Vec::new(),
         };
         let at = context(&world.image, &world.settings);
-        world.shard.on_loaded(&at, 0, 0);
+        let shard = GroupShard::new(0, &world.image);
+        world.runtime.on_loaded(&mut world.writer, &at, shard, 0);
+        world.commit_all();
         for group in 0..GROUPS {
             world.join(group);
         }
@@ -73,8 +119,8 @@ impl World {
                 request.topic_partitions = Some(Vec::new());
             }
             let answers = self.ask(&Request::ConsumerHeartbeat(request), true);
-            for (_, answer) in answers {
-                let Answer::ConsumerHeartbeat(answer) = answer else {
+            for ((), answer) in answers {
+                let Some(GroupResponse::ConsumerHeartbeat(answer)) = answer else {
                     continue;
                 };
                 assert_eq!(answer.error_code, 0, "{:?}", answer.error_message);
@@ -121,24 +167,20 @@ impl World {
     }
 
     /// Passes one request through the shard. The append succeeds at once, and is committed if `is_committed`.
-    fn ask(&mut self, request: &Request, is_committed: bool) -> Vec<(Token, Answer)> {
-        self.tokens += 1;
+    fn ask(&mut self, request: &Request, is_committed: bool) -> Vec<((), Option<GroupResponse>)> {
         let at = context(&self.image, &self.settings);
-        let token = Token(self.tokens);
-        let records = self.shard.handle(&at, &self.caller, token, request);
-        if !records.is_empty() {
-            self.log_end_offset += i64::try_from(records.len()).expect("few");
-            self.shard.on_appended(&records, self.log_end_offset);
-            if is_committed {
-                self.commit_all();
-            }
+        let handled = (self.runtime).handle(&mut self.writer, &at, (&self.caller, request), ());
+        handled.expect("the shard is active");
+        if is_committed {
+            self.commit_all();
         }
-        self.shard.take_ready()
+        self.runtime.take_responses().collect()
     }
 
     fn commit_all(&mut self) {
         let at = context(&self.image, &self.settings);
-        self.shard.on_high_watermark(&at, self.log_end_offset);
+        let end = self.writer.log_end_offset;
+        self.runtime.on_high_watermark(&mut self.writer, &at, end);
     }
 }
 
@@ -146,9 +188,9 @@ fn name(group: usize) -> protocol::Str {
     format!("group-{group:04}").into()
 }
 
-fn context<'a>(image: &'a MetadataImage, settings: &'a Settings) -> Context<'a> {
-    Context {
-        now: Now {
+fn context<'a>(image: &'a MetadataImage, settings: &'a Settings) -> ShardContext<'a, Settings> {
+    ShardContext {
+        now: CoordinatorTime {
             monotonic: Duration::from_secs(1),
             wall_ms: NOW_MS,
         },
@@ -182,9 +224,9 @@ fn offset_commit(bencher: Bencher<'_, '_>) {
     let mut next = 0;
     bencher.counter(ItemsCount::new(1_u32)).bench_local(|| {
         next = (next + 1) % GROUPS;
-        let before = world.log_end_offset;
+        let before = world.writer.log_end_offset;
         assert_eq!(world.ask(&all[next], true).len(), 1);
-        assert_eq!(world.log_end_offset, before + 1);
+        assert_eq!(world.writer.log_end_offset, before + 1);
     });
 }
 
@@ -208,6 +250,6 @@ fn high_watermark_with_a_thousand_waiters(bencher: Bencher<'_, '_>) {
         .bench_local_values(|()| {
             let mut world = world.borrow_mut();
             world.commit_all();
-            world.shard.take_ready()
+            Vec::from_iter(world.runtime.take_responses())
         });
 }

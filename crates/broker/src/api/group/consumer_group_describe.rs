@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::Str;
 use protocol::messages::consumer_group_describe::{
@@ -34,10 +34,10 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ConsumerGroupDescribeRequest) -> Re
         let image = state.image();
         let guard = identity.guard(&state, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
-            Answer::ConsumerDescribe(group) if reads_hidden_topics(&group, guard) => {
+            GroupResponse::ConsumerDescribe(group) if reads_hidden_topics(&group, guard) => {
                 Some(without_members(group))
             }
-            Answer::ConsumerDescribe(group) => {
+            GroupResponse::ConsumerDescribe(group) => {
                 let allowed = operations::with_group(is_asked, guard, &group.group_id);
                 Some(with_operations(group, allowed))
             }

@@ -1,6 +1,6 @@
 //! `ConsumerGroupHeartbeat` (68): all that a member of a consumer group ever says (KIP-848).
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
@@ -30,7 +30,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ConsumerGroupHeartbeatRequest) -> R
     }
     let request = Request::ConsumerHeartbeat(request);
     respond(ctx, &request, |answer| match answer {
-        Answer::ConsumerHeartbeat(response) => Some(response),
+        GroupResponse::ConsumerHeartbeat(response) => Some(response),
         _ => None,
     })
 }

@@ -1,6 +1,6 @@
 //! `DeleteGroups` (42): ends groups without members, with their offsets.
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
@@ -18,7 +18,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteGroupsRequest) -> Reply {
         let deleted = names
             .iter()
             .zip(&answers)
-            .filter(|(_, answer)| matches!(answer, Answer::Delete(ErrorCode::None)));
+            .filter(|(_, answer)| matches!(answer, GroupResponse::Delete(ErrorCode::None)));
         let deleted: Vec<&str> = deleted.map(|(name, _)| &**name).collect();
         if !deleted.is_empty() {
             audit(&deleted);
@@ -28,7 +28,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteGroupsRequest) -> Reply {
                 .into_iter()
                 .zip(answers)
                 .filter_map(|(group_id, answer)| match answer {
-                    Answer::Delete(code) => Some(DeletableGroupResult {
+                    GroupResponse::Delete(code) => Some(DeletableGroupResult {
                         group_id,
                         error_code: code.to_wire(),
                         error_message: None,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup,
@@ -22,7 +22,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeGroupsRequest) -> Reply {
         let image = state.image();
         let guard = identity.guard(&state, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
-            Answer::Describe(group) => {
+            GroupResponse::Describe(group) => {
                 let allowed = operations::with_group(is_asked, guard, &group.group_id);
                 Some(with_operations(group, allowed))
             }

@@ -1,6 +1,6 @@
 //! `JoinGroup` (11), `Heartbeat` (12), `LeaveGroup` (13) and `SyncGroup` (14): the classic protocol.
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::Str;
 use protocol::messages::heartbeat::HeartbeatRequest;
@@ -24,7 +24,7 @@ pub(crate) fn join(ctx: &Ctx<'_>, mut request: JoinGroupRequest) -> Reply {
         request.rebalance_timeout_ms = request.session_timeout_ms;
     }
     respond_after_others(ctx, &Request::Join(request), move |answer| {
-        let Answer::Join(mut response) = answer else {
+        let GroupResponse::Join(mut response) = answer else {
             return None;
         };
         if version < FIRST_JOIN_WITHOUT_NAME {
@@ -36,14 +36,14 @@ pub(crate) fn join(ctx: &Ctx<'_>, mut request: JoinGroupRequest) -> Reply {
 
 pub(crate) fn sync(ctx: &Ctx<'_>, request: SyncGroupRequest) -> Reply {
     respond_after_others(ctx, &Request::Sync(request), |answer| match answer {
-        Answer::Sync(response) => Some(response),
+        GroupResponse::Sync(response) => Some(response),
         _ => None,
     })
 }
 
 pub(crate) fn heartbeat(ctx: &Ctx<'_>, request: HeartbeatRequest) -> Reply {
     respond(ctx, &Request::Heartbeat(request), |answer| match answer {
-        Answer::Heartbeat(response) => Some(response),
+        GroupResponse::Heartbeat(response) => Some(response),
         _ => None,
     })
 }
@@ -57,8 +57,8 @@ pub(crate) fn leave(ctx: &Ctx<'_>, mut request: LeaveGroupRequest) -> Reply {
         }];
     }
     respond(ctx, &Request::Leave(request), move |answer| match answer {
-        Answer::Leave(response) if is_single => Some(single(response)),
-        Answer::Leave(response) => Some(response),
+        GroupResponse::Leave(response) if is_single => Some(single(response)),
+        GroupResponse::Leave(response) => Some(response),
         _ => None,
     })
 }

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use metadata::{MetadataImage, TopicImage};
 use net::server::Reply;
 use protocol::messages::offset_commit::{
@@ -38,7 +38,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
         ctx,
         &Request::OffsetCommit(request),
         move |answer| match answer {
-            Answer::OffsetCommit(response) => {
+            GroupResponse::OffsetCommit(response) => {
                 if let Some(audit) = audit {
                     audit(&response);
                 }

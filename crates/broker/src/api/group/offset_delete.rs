@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition,
@@ -48,7 +48,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetDeleteRequest) -> Reply {
         ctx,
         &Request::OffsetDelete(request),
         move |answer| match answer {
-            Answer::OffsetDelete(response) => {
+            GroupResponse::OffsetDelete(response) => {
                 let topics = response.topics.iter();
                 let changed = topics.filter(|topic| {
                     topic

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use metadata::MetadataImage;
 use net::server::Reply;
 use protocol::Str;
@@ -53,7 +53,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
         let image = state.image();
         let guard = identity.guard(&state, &image);
         let answers = answers.into_iter().filter_map(|answer| match answer {
-            Answer::OffsetFetch(group) => Some(visible(group, guard)),
+            GroupResponse::OffsetFetch(group) => Some(visible(group, guard)),
             _ => None,
         });
         let mut groups: Vec<_> = answers.zip(unknown).map(merged).collect();
@@ -175,7 +175,7 @@ fn single(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
         require_stable: request.require_stable,
     };
     respond(ctx, &request, move |answer| {
-        let Answer::OffsetFetch(group) = answer else {
+        let GroupResponse::OffsetFetch(group) = answer else {
             return None;
         };
         if group.error_code != ErrorCode::None.to_wire() && version < FIRST_VERSION_WITH_CODE {

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use coordinator::transaction::Protocol;
-use coordinator::{Answer, Request};
+use coordinator::transaction::TransactionVersion;
+use coordinator::{GroupResponse, Request};
 use net::server::Reply;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -20,10 +20,10 @@ use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, ProducerIdAndEpoch};
 
 use super::offset_commit::{merged, take_refused};
-use super::{ask_with, respond_to};
+use super::{handle_verified, respond_to};
 use crate::api::Ctx;
 use crate::api::transaction::may_produce;
-use crate::coordinators::group::{Asked, OFFSETS_TOPIC, partition_of};
+use crate::coordinators::group::{GroupReply, OFFSETS_TOPIC, partition_of};
 use crate::coordinators::transaction::{PendingVerification, VerificationError};
 use crate::partition::{Partition, VerificationGuard};
 
@@ -63,8 +63,8 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
         );
     }
     let protocol = match ctx.version() {
-        FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
-        _ => Protocol::First,
+        FIRST_VERSION_OF_SECOND_PROTOCOL.. => TransactionVersion::V2,
+        _ => TransactionVersion::V1,
     };
     let mut pending = PendingVerification::new(id, producer, protocol);
     if let Some(guard) = pending.include(partition) {
@@ -101,12 +101,14 @@ fn respond(
     refused: Vec<OffsetCommitResponseTopic>,
 ) -> Reply {
     let asked = match guard {
-        Ok(guard) => ask_with(ctx, request, guard),
-        Err(code) => Asked::Now(request.refused(code)),
+        Ok(guard) => handle_verified(ctx, request, guard),
+        Err(code) => GroupReply::Now(request.refused(code)),
     };
     let version = ctx.version();
     respond_to(ctx, asked, move |answer| match answer {
-        Answer::OffsetCommit(response) => Some(as_response(merged(response, refused), version)),
+        GroupResponse::OffsetCommit(response) => {
+            Some(as_response(merged(response, refused), version))
+        }
         _ => None,
     })
 }

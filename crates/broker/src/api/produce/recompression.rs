@@ -58,5 +58,6 @@ pub(super) fn recompress(
 }
 
 fn needs_recompression(batch: &ResolvedBatch) -> bool {
-    batch.partition.settings().compresses_at_custom_level() && batch.partition.led_since().is_some()
+    batch.partition.settings().compresses_at_custom_level()
+        && batch.partition.elected_epoch().is_some()
 }

@@ -31,7 +31,7 @@ pub(super) fn validate_schemas(
     for (index, batch) in batches.iter_mut().enumerate() {
         let Ok(batch) = batch else { continue };
         let settings = batch.partition.settings();
-        if !settings.validates_schemas() || batch.partition.led_since().is_none() {
+        if !settings.validates_schemas() || batch.partition.elected_epoch().is_none() {
             continue;
         }
         let input = BatchToValidate {

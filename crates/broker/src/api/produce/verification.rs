@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use coordinator::transaction::Protocol;
+use coordinator::transaction::TransactionVersion;
 use protocol::messages::produce::ProduceRequest;
 use protocol::records::BatchHeader;
 use types::ProducerIdAndEpoch;
@@ -35,8 +35,8 @@ pub(super) fn verify_transaction(
     };
     let is_verifiable = are_served(ctx) && producers.all(|other| other == producer);
     let protocol = match ctx.version() {
-        FIRST_VERSION_WITH_TRANSACTIONS_V2.. => Protocol::Second,
-        _ => Protocol::First,
+        FIRST_VERSION_WITH_TRANSACTIONS_V2.. => TransactionVersion::V2,
+        _ => TransactionVersion::V1,
     };
     let mut pending = PendingVerification::new(id.clone(), producer, protocol);
     let mut unverified = Vec::new();
@@ -63,7 +63,7 @@ pub(super) fn verify_transaction(
         for ((index, base_sequence), result) in unverified.into_iter().zip(results) {
             if let Some(Ok(batch)) = batches.get_mut(index) {
                 // The log may still reject a verified batch, and in protocol v1 a producer may begin with any sequence.
-                if result.is_err() || protocol == Protocol::First {
+                if result.is_err() || protocol == TransactionVersion::V1 {
                     batch.partition.on_unverified(producer, base_sequence);
                 }
                 batch.verification = Some(result);

@@ -1,6 +1,6 @@
 //! `AddPartitionsToTxn` (24) and `AddOffsetsToTxn` (25): a transaction is going to write to more partitions.
 
-use coordinator::transaction::{Answer, Protocol, Request};
+use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
 use net::server::Reply;
 use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use protocol::messages::add_partitions_to_txn::{
@@ -11,7 +11,7 @@ use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, is_internal_topic};
 
 use super::{IDS_MAX, PARTITIONS_MAX, may_produce, to_wire};
 use crate::api::{Ctx, auto_create};
-use crate::coordinators::group::{OFFSETS_TOPIC, partition_of};
+use crate::coordinators::group::{self, OFFSETS_TOPIC, partition_of};
 use crate::coordinators::transaction::{Addition, add_batched, find_by_name};
 
 /// Since which version `AddPartitionsToTxn` is a request of brokers.
@@ -46,7 +46,7 @@ fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
             request.v3_and_below_producer_epoch,
         ),
         topics: request.v3_and_below_topics,
-        protocol: Some(Protocol::First),
+        protocol: Some(TransactionVersion::V1),
     };
     let response = |results_by_topic_v3_and_below| AddPartitionsToTxnResponse {
         results_by_topic_v3_and_below,
@@ -88,14 +88,17 @@ pub(crate) fn offsets(ctx: &Ctx<'_>, request: AddOffsetsToTxnRequest) -> Reply {
         Ok(partition) => Request::Add {
             producer: ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch),
             partitions: vec![partition],
-            protocol: Protocol::First,
+            protocol: TransactionVersion::V1,
         },
         Err(code) => return ctx.respond(&response(code)),
     };
-    let asked = ctx.state.transactions.ask(&request.transactional_id, add);
+    let asked = ctx
+        .state
+        .transactions
+        .handle(&request.transactional_id, add);
     ctx.respond_later(async move {
         match asked.await {
-            Answer::Refused(code) => response(code),
+            TransactionResponse::Refused(code) => response(code),
             _ => response(ErrorCode::None),
         }
     })
@@ -106,7 +109,7 @@ fn partition_of_group(ctx: &Ctx<'_>, group_id: &str) -> Result<TopicPartition, E
         return Err(ErrorCode::GroupAuthorizationFailed);
     }
     let Some(index) = partition_of(&ctx.image(), group_id).map(|(index, _)| index) else {
-        auto_create::start_offsets_topic(ctx);
+        auto_create::start_internal(ctx, &group::topic(&ctx.state.config));
         return Err(ErrorCode::CoordinatorLoadInProgress);
     };
     Ok(TopicPartition::new(OFFSETS_TOPIC, index))

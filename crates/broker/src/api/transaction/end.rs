@@ -1,6 +1,6 @@
 //! `EndTxn` (26): a producer commits or aborts. `WriteTxnMarkers` (27): an operator aborts a transaction that hangs.
 
-use coordinator::transaction::{Answer, Protocol, Request};
+use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
 use net::server::Reply;
 use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
@@ -22,8 +22,8 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     let response = move |answer| {
         let (code, producer) = match answer {
-            Answer::Producer(producer) => (ErrorCode::None, producer),
-            Answer::Refused(code) => (code, ProducerIdAndEpoch::NONE),
+            TransactionResponse::Producer(producer) => (ErrorCode::None, producer),
+            TransactionResponse::Refused(code) => (code, ProducerIdAndEpoch::NONE),
             _ => (ErrorCode::UnknownServerError, ProducerIdAndEpoch::NONE),
         };
         EndTxnResponse {
@@ -34,7 +34,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
         }
     };
     if let Err(code) = may_produce(ctx, &request.transactional_id) {
-        return ctx.respond(&response(Answer::Refused(code)));
+        return ctx.respond(&response(TransactionResponse::Refused(code)));
     }
     let end = Request::End {
         producer: ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch),
@@ -43,11 +43,14 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
             false => Outcome::Abort,
         },
         protocol: match ctx.version() {
-            FIRST_VERSION_OF_SECOND_PROTOCOL.. => Protocol::Second,
-            _ => Protocol::First,
+            FIRST_VERSION_OF_SECOND_PROTOCOL.. => TransactionVersion::V2,
+            _ => TransactionVersion::V1,
         },
     };
-    let asked = ctx.state.transactions.ask(&request.transactional_id, end);
+    let asked = ctx
+        .state
+        .transactions
+        .handle(&request.transactional_id, end);
     ctx.respond_later(async move { response(asked.await) })
 }
 

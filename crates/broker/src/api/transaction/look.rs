@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use coordinator::by_topic;
-use coordinator::transaction::{Answer, Filter, Request};
+use coordinator::transaction::{Filter, Request, TransactionResponse};
 use futures_util::future::{Either, join_all, ready};
 use net::server::Reply;
 use patterns::{CompiledPattern, PatternBudget, PatternSyntax};
@@ -36,9 +36,9 @@ pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> R
             // The answer may be a million times as large as the name.
             _ if id.is_empty() || !named.insert(id) => ErrorCode::InvalidRequest,
             _ if !are_served(ctx) => ErrorCode::TransactionalIdNotFound,
-            _ => return Either::Left(ctx.state.transactions.ask(id, Request::Describe)),
+            _ => return Either::Left(ctx.state.transactions.handle(id, Request::Describe)),
         };
-        Either::Right(ready(Answer::Refused(refusal)))
+        Either::Right(ready(TransactionResponse::Refused(refusal)))
     }));
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     ctx.respond_later(async move {
@@ -58,7 +58,7 @@ pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeTransactionsRequest) -> R
 
 fn described(
     transactional_id: Str,
-    answer: Answer,
+    answer: TransactionResponse,
     guard: Guard<'_>,
 ) -> describe_transactions::TransactionState {
     let mut state = describe_transactions::TransactionState {
@@ -66,7 +66,7 @@ fn described(
         ..describe_transactions::TransactionState::default()
     };
     match answer {
-        Answer::Described(transaction) => {
+        TransactionResponse::Described(transaction) => {
             let topics = by_topic(&transaction.partitions).into_iter();
             let topics = topics
                 .filter(|(name, _)| guard.may(Operation::Describe, ResourceKind::Topic, name));
@@ -79,7 +79,7 @@ fn described(
             state.producer_id = transaction.producer.id.0;
             state.producer_epoch = transaction.producer.epoch.0;
         }
-        Answer::Refused(code) => state.error_code = code.to_wire(),
+        TransactionResponse::Refused(code) => state.error_code = code.to_wire(),
         _ => state.error_code = ErrorCode::UnknownServerError.to_wire(),
     }
     state

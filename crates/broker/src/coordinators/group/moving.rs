@@ -1,14 +1,14 @@
-//! Groups that another partition of `__consumer_offsets` kept are copied to one that is led here, and given to others.
+//! Copies groups between partitions of `__consumer_offsets`, on the receiving and on the sending broker.
 //!
-//! Once, when the cluster reaches the level at which groups are kept where Kafka keeps them: see
-//! [`coordinator::handover`] for what makes this safe.
+//! This happens once, when the cluster reaches the level that assigns groups to partitions as Kafka does.
+//! [`coordinator::handover`] explains error it is safe.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::OFFSETS_TOPIC;
-use coordinator::handover::{KeyAndValue, Moved, batches};
-use coordinator::host::HostedShard;
+use coordinator::handover::{Moved, batches};
+use coordinator::runtime::KeyAndValue;
+use coordinator::{GroupPartitioner, GroupShard, OFFSETS_TOPIC};
 use rpc::groups::{Giver, Move, Records, Refusal, ask};
 use rpc::replication::Token;
 use tokio::task::yield_now;
@@ -16,112 +16,121 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use types::{Offset, PartitionIndex};
 
-use super::Groups;
-use crate::coordinators::runtime::{Hosted, WriteFailure};
+use super::GroupCoordinator;
+use crate::coordinators::runtime::{BatchWriteError, ShardHandle};
 use crate::partition::MayNot;
 use crate::peers::address_of;
 
-/// Bytes of one batch at most.
+/// The largest batch.
 const BATCH_BYTES: usize = 1 << 20;
-/// Records that followers do not have yet. With more, commits of other groups in the partition would wait long.
+/// The most records above the high watermark. More would delay the commits of the partition's other groups.
 const UNREPLICATED_MAX: Offset = 50_000;
-/// How often it is looked whether followers have them.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// Between two rounds in which nothing could be copied: the former partition has no leader, or does not know the new level yet.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// How long the groups of one partition may take. Then it begins anew.
+/// How often the copy checks whether the followers have caught up.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The backoff between attempts. They fail while the former partition has no leader, or its leader is at the old level.
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// How long the copy of one partition may take before it restarts.
 const COPY_MAX: Duration = Duration::from_mins(10);
 
 /// Why groups were not copied this time.
 #[derive(Debug, thiserror::Error)]
-enum NotYet {
-    #[error("partition {0}, which kept them, has no leader")]
+enum GroupCopyError {
+    #[error("their former partition {0} has no leader")]
     NoLeader(PartitionIndex),
     #[error(transparent)]
     Refused(#[from] Refusal),
     #[error(transparent)]
-    Asked(#[from] rpc::groups::Error),
-    #[error("their partition takes no records now: {0:?}")]
-    MayNotWrite(MayNot),
+    Rpc(#[from] rpc::groups::Error),
+    #[error("their new partition is not writable: {0:?}")]
+    NotWritable(MayNot),
     #[error(transparent)]
-    Write(#[from] WriteFailure),
-    #[error("their partition is loaded anew, or led by another broker")]
+    Write(#[from] BatchWriteError),
+    #[error("their new partition is being reloaded or has another leader")]
     Interrupted,
-    #[error("it took longer than {} minutes", COPY_MAX.as_secs() / 60)]
+    #[error("the copy took longer than {} minutes", COPY_MAX.as_secs() / 60)]
     TooLong,
 }
 
-impl Groups {
-    /// Copies groups to the partitions led here that lack some. Runs as long as the broker.
+impl GroupCoordinator {
+    /// Copies moved groups to the partitions that this broker leads. Never returns.
     ///
     /// # Cancel safety
-    /// Cancel-safe: a copy that is left unfinished begins anew, here or elsewhere.
+    /// Cancel-safe: an unfinished copy restarts, on this broker or another.
     pub(super) async fn copy_moved(self: &Arc<Self>) {
-        let mut pause = PAUSE_MIN;
-        let mut is_told = false;
+        let mut backoff = BACKOFF_MIN;
+        let mut has_warned = false;
         loop {
             let mut failure = None;
             let mut lacking_count = 0;
-            for hosted in self.shards.all() {
-                let Some(former) = hosted.look(self, HostedShard::awaited).flatten() else {
+            for shard in self.runtime.shards() {
+                let awaited =
+                    shard.inspect(&self.runtime, |runtime| runtime.loaded_shard()?.awaited());
+                let Some(former) = awaited.flatten() else {
                     continue;
                 };
                 lacking_count += 1;
-                let partition = hosted.partition.topic_partition();
-                let copied = timeout(COPY_MAX, copy(self, &hosted, former)).await;
-                match copied.unwrap_or(Err(NotYet::TooLong)) {
+                let partition = shard.partition.topic_partition();
+                let copied = timeout(COPY_MAX, copy(self, &shard, former)).await;
+                match copied.unwrap_or(Err(GroupCopyError::TooLong)) {
                     Ok(count) => {
-                        info!(%partition, former, records = count, "groups are kept in this partition now, as in Kafka");
-                        pause = PAUSE_MIN;
+                        info!(%partition, former, records = count, "copied groups to the partition that Kafka assigns them to");
+                        backoff = BACKOFF_MIN;
                     }
-                    Err(why) => failure = Some((partition.clone(), why)),
+                    Err(error) => failure = Some((partition.clone(), error)),
                 }
             }
             if lacking_count == 0 {
-                (pause, is_told) = (PAUSE_MIN, false);
-                self.lacking.notified().await;
+                (backoff, has_warned) = (BACKOFF_MIN, false);
+                self.runtime.shard_loaded.notified().await;
                 continue;
             }
-            if let Some((partition, why)) = failure
-                && pause == PAUSE_MAX
-                && !is_told
+            if let Some((partition, error)) = failure
+                && backoff == BACKOFF_MAX
+                && !has_warned
             {
-                warn!(%partition, %why, "groups that belong to this partition are not here yet, and wait");
-                is_told = true;
+                warn!(%partition, %error, "cannot copy groups to their new partition yet; they are unavailable until then");
+                has_warned = true;
             }
-            sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            sleep(backoff).await;
+            backoff = (backoff * 2).min(BACKOFF_MAX);
         }
     }
 }
 
 /// Copies the groups that `former` kept. Returns how many records they had.
 async fn copy(
-    groups: &Arc<Groups>,
-    hosted: &Arc<Hosted<Groups>>,
+    groups: &Arc<GroupCoordinator>,
+    shard: &Arc<ShardHandle<GroupShard>>,
     former: PartitionIndex,
-) -> Result<usize, NotYet> {
-    hosted.may_write().map_err(NotYet::MayNotWrite)?;
-    let asked = Move {
-        topic_id: hosted.partition.key().0,
+) -> Result<usize, GroupCopyError> {
+    check_writable(shard)?;
+    let request = Move {
+        topic_id: shard.partition.key().0,
         former,
-        partition: hosted.partition.topic_partition().partition,
+        partition: shard.partition.topic_partition().partition,
     };
-    let records = match Leader::of(groups, former).ok_or(NotYet::NoLeader(former))? {
-        Leader::Here => give(groups, asked).await?,
-        Leader::At(address, token) => ask(&groups.dialler.to(address), token, asked).await?,
+    let records = match FormerLeader::of(groups, former).ok_or(GroupCopyError::NoLeader(former))? {
+        FormerLeader::Here => read_moved(groups, request).await?,
+        FormerLeader::At(address, token) => {
+            ask(&groups.dialler.to(address), token, request).await?
+        }
     };
     let count = records.len();
     // An operator may have made segments small, and a batch has to fit into one.
-    let batch_bytes = groups.settings.load().batch_bytes_max.min(BATCH_BYTES);
+    let batch_bytes = groups
+        .runtime
+        .settings
+        .load()
+        .batch_bytes_max
+        .min(BATCH_BYTES);
     let mut batches = batches(records, former, batch_bytes).into_iter().peekable();
     while let Some(batch) = batches.next() {
         let is_last = batches.peek().is_none();
-        let end_offset = hosted.append_moved(groups, former, batch, is_last)?;
-        while !is_last && end_offset > hosted.high_watermark() + UNREPLICATED_MAX {
-            hosted.may_write().map_err(NotYet::MayNotWrite)?;
-            sleep(LOOK_EVERY).await;
+        let end_offset = append_moved(groups, shard, former, batch, is_last)?;
+        while !is_last && end_offset > shard.high_watermark() + UNREPLICATED_MAX {
+            check_writable(shard)?;
+            sleep(POLL_INTERVAL).await;
         }
         // Connections may share this thread.
         yield_now().await;
@@ -129,116 +138,127 @@ async fn copy(
     Ok(count)
 }
 
-/// Who leads a partition.
-enum Leader {
+/// The leader of the partition that groups are copied from.
+enum FormerLeader {
     Here,
-    /// Where it listens for other brokers, and its token.
+    /// Another broker's inter-broker address and token.
     At(String, Token),
 }
 
-impl Leader {
-    fn of(groups: &Groups, partition: PartitionIndex) -> Option<Self> {
-        let image = groups.shards.broker.metadata_cache.newest();
+impl FormerLeader {
+    fn of(groups: &GroupCoordinator, partition: PartitionIndex) -> Option<Self> {
+        let image = groups.runtime.deps.metadata_cache.newest();
         let leader = image.topic(OFFSETS_TOPIC)?.partition(partition)?.leader?;
-        if leader == groups.config.node_id {
+        if leader == groups.runtime.deps.config.node_id {
             return Some(Self::Here);
         }
         let broker = image.broker(leader)?;
-        let address = address_of(broker, &groups.config.listeners.inter_broker_name)?;
+        let address = address_of(
+            broker,
+            &groups.runtime.deps.config.listeners.inter_broker_name,
+        )?;
         Some(Self::At(address, Token::of(broker.incarnation)))
     }
 }
 
-impl Hosted<Groups> {
-    /// Appends some of the groups that came from `former`. After the last of them the log is loaded anew. Returns where the
-    /// batch ends (exclusive).
-    fn append_moved(
-        &self,
-        groups: &Groups,
-        former: PartitionIndex,
-        batch: Vec<KeyAndValue>,
-        is_last: bool,
-    ) -> Result<Offset, NotYet> {
-        let appended = groups.visit(self, |shard, broker, at| {
-            if shard.awaited() != Some(former) {
-                return Err(NotYet::Interrupted);
-            }
-            self.may_write().map_err(NotYet::MayNotWrite)?;
-            let batch = batch.into_iter().map(Ok);
-            let appended = self.append(batch, at.now.wall_ms)?;
-            if is_last {
-                shard.load_anew(broker);
-            }
-            Ok(appended)
-        });
-        appended.unwrap_or(Err(NotYet::Interrupted))
-    }
+/// Appends one batch of the groups from `former`, and returns its end offset (exclusive). The last batch reloads the shard.
+fn append_moved(
+    groups: &GroupCoordinator,
+    shard: &ShardHandle<GroupShard>,
+    former: PartitionIndex,
+    batch: Vec<KeyAndValue>,
+    is_last: bool,
+) -> Result<Offset, GroupCopyError> {
+    let appended = shard.with_runtime(&groups.runtime, |runtime, writer, cx| {
+        if runtime.loaded_shard().and_then(GroupShard::awaited) != Some(former) {
+            return Err(GroupCopyError::Interrupted);
+        }
+        check_writable(shard)?;
+        let end_offset = writer.try_append(batch.into_iter().map(Ok), cx.now.wall_ms)?;
+        if is_last {
+            runtime.reload(writer);
+        }
+        Ok(end_offset)
+    });
+    appended.unwrap_or(Err(GroupCopyError::Interrupted))
 }
 
-/// Gives other brokers the groups that moved away from partitions led here.
+fn check_writable(shard: &ShardHandle<GroupShard>) -> Result<(), GroupCopyError> {
+    let writable = shard.partition.may_append(shard.elected_epoch);
+    writable.map_err(GroupCopyError::NotWritable)
+}
+
+/// Serves other brokers the groups that have moved away from partitions that this broker leads.
 #[derive(Debug)]
 pub(crate) struct MovedGroups {
-    groups: Arc<Groups>,
+    groups: Arc<GroupCoordinator>,
 }
 
 impl MovedGroups {
-    pub(crate) const fn new(groups: Arc<Groups>) -> Self {
+    pub(crate) const fn new(groups: Arc<GroupCoordinator>) -> Self {
         Self { groups }
     }
 }
 
 impl Giver for MovedGroups {
-    fn moved(&self, token: Token, asked: Move) -> Records {
+    fn moved(&self, token: Token, request: Move) -> Records {
         let groups = Arc::clone(&self.groups);
         Box::pin(async move {
             let own = groups
-                .shards
-                .broker
+                .runtime
+                .deps
                 .metadata_cache
                 .newest()
-                .broker(groups.config.node_id)
-                .map(|it| it.incarnation);
+                .broker(groups.runtime.deps.config.node_id)
+                .map(|broker| broker.incarnation);
             if own.is_none_or(|incarnation| token != Token::of(incarnation)) {
                 return Err(Refusal::NotAllowed);
             }
-            give(&groups, asked).await
+            read_moved(&groups, request).await
         })
     }
 }
 
-async fn give(groups: &Arc<Groups>, asked: Move) -> Result<Vec<KeyAndValue>, Refusal> {
+async fn read_moved(
+    groups: &Arc<GroupCoordinator>,
+    request: Move,
+) -> Result<Vec<KeyAndValue>, Refusal> {
     let not_now = |reason: &str| Refusal::NotNow(reason.to_owned());
-    let hosted = groups.shards.get(asked.former);
-    let hosted = hosted.filter(|hosted| hosted.partition.key().0 == asked.topic_id);
-    let hosted =
-        hosted.ok_or_else(|| not_now("the broker does not lead the partition that kept them"))?;
+    let shard = groups.runtime.shard(request.former);
+    let shard = shard.filter(|shard| shard.partition.key().0 == request.topic_id);
+    let shard = shard.ok_or_else(|| not_now("the broker does not lead their former partition"))?;
     // One at a time: each takes a thread of few, and as much memory as the groups have.
-    let giving = Arc::clone(&groups.giving).try_acquire_owned();
-    let giving = giving.map_err(|_taken| not_now("the broker gives other groups away"))?;
+    let permit = Arc::clone(&groups.handing_over).try_acquire_owned();
+    let permit = permit
+        .map_err(|_taken| not_now("the broker is sending the groups of another partition"))?;
     let read = {
         let groups = Arc::clone(groups);
         move || {
-            let _giving = giving;
-            // From here on nothing more is written of these groups, and all that was is below the high watermark.
-            if hosted.look(&groups, HostedShard::may_give) != Some(true) {
-                return Err("the partition that kept them is being loaded".to_owned());
+            let _permit = permit;
+            // From then on all records of these groups are below the high watermark, and no more are written.
+            let is_released = shard.inspect(&groups.runtime, |runtime| {
+                runtime
+                    .active_shard()
+                    .is_ok_and(GroupShard::has_released_moved_groups)
+            });
+            if is_released != Some(true) {
+                return Err("their former partition is being loaded".to_owned());
             }
-            let places = groups.places().ok_or("the topic is gone")?;
-            let mut moved = Moved::new(places, asked.partition);
-            let end_offset = hosted.high_watermark();
-            let scanned = hosted.scan(
-                end_offset,
-                groups.config.offsets.offsets_load_buffer_size,
-                |entry| moved.read(entry),
-            );
+            let partitioner = GroupPartitioner::of(&groups.runtime.deps.metadata_cache.newest());
+            let partitioner = partitioner.ok_or("the topic was deleted")?;
+            let mut moved = Moved::new(partitioner, request.partition);
+            let end_offset = shard.high_watermark();
+            let scanned = groups
+                .runtime
+                .scan(&shard, end_offset, |entry| moved.read(entry));
             scanned.map_err(|error| error.to_string())?;
             Ok(moved.into_records())
         }
     };
-    let reading = groups.shards.broker.workers.run(read);
-    let reading = reading.map_err(|_busy| not_now("the broker has too much to do"))?;
+    let reading = groups.runtime.deps.workers.run(read);
+    let reading = reading.map_err(|_busy| not_now("the broker's worker threads are overloaded"))?;
     let records = reading
         .await
-        .map_err(|_stopped| not_now("the broker stops"))?;
+        .map_err(|_stopped| not_now("the broker is shutting down"))?;
     records.map_err(Refusal::NotNow)
 }

@@ -1,4 +1,4 @@
-//! The broker's configuration as the groups see it.
+//! Derives the group coordinator's settings from the broker's configuration.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::metadata_cache::configs;
 
 const ASSIGNMENT_INTERVAL: &str = "group.consumer.assignment.interval.ms";
 
-/// Whether what holds may be different after these changes.
+/// Whether the delta may change the settings.
 pub(super) fn are_concerned(delta: &Delta) -> bool {
     delta.configs.keys().any(|resource| match resource.kind {
         ResourceKind::Broker => true,
@@ -19,7 +19,7 @@ pub(super) fn are_concerned(delta: &Delta) -> bool {
     })
 }
 
-/// What holds with this image.
+/// The settings with the image's dynamic configs.
 pub(super) fn of(config: &ServerConfig, image: &MetadataImage) -> Settings {
     let mut settings = of_file(config);
     // A batch has to fit into a segment, and an operator may have made those small.
@@ -33,7 +33,7 @@ pub(super) fn of(config: &ServerConfig, image: &MetadataImage) -> Settings {
     settings
 }
 
-/// What the node's own file says.
+/// The settings from the node's properties file alone.
 pub(super) fn of_file(config: &ServerConfig) -> Settings {
     let (groups, offsets) = (&config.groups, &config.offsets);
     let minutes = u64::try_from(offsets.offsets_retention_minutes).unwrap_or_default();

@@ -1,181 +1,199 @@
-//! Reading a shard's log on a worker thread.
+//! Replays the logs of shards on worker threads.
 //!
-//! How fast this goes is how long clients wait after their coordinator has died, so the log is read in large
-//! pieces; and only a few are read at once, so that the first ones serve soon.
+//! Clients wait for the load after their coordinator has failed. The log is therefore read in large chunks, and only a few
+//! logs at a time, so that the first shards become active soon.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::{Entry, read_entries};
-use tracing::{debug, error, info};
+use coordinator::runtime::{ReplayEntry, read_entries};
+use protocol::records::BatchError;
+use storage::ReadError;
+use tracing::{debug, error, info, warn};
 use types::Offset;
 
-use super::hosted::{Coordinator, Hosted};
-use super::{LoadError, Shards};
-use crate::partition::HighWatermarkListener;
+use super::{CoordinatorRuntime, ShardHandle, SharedShard};
+use crate::partition::{Denied, HighWatermarkListener};
 
-/// Logs read at once.
+/// The most logs of one coordinator that are loaded at once.
 const LOADS_MAX: usize = 2;
-/// How soon a log that could not be read is read again.
-const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// The delay before a reload that follows a failed load, a panic, or a repeated failure to append.
+pub(super) const RELOAD_BACKOFF: Duration = Duration::from_secs(5);
 
-impl<C: Coordinator> Shards<C> {
-    /// The shard's log is read as soon as a thread is free.
-    pub(crate) fn load_soon(&self, hosted: Option<Arc<Hosted<C>>>) {
+/// Why a log was not read to its end.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ShardLoadError {
+    /// The leadership has moved, which is normal.
+    #[error("this broker is no longer the leader")]
+    Resigned,
+    #[error("the replay panicked")]
+    Panicked,
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Batch(#[from] BatchError),
+}
+
+impl From<Denied> for ShardLoadError {
+    fn from(_denied: Denied) -> Self {
+        Self::Resigned
+    }
+}
+
+/// The shards that wait for a load. Its lock is held briefly, and no other is taken under it.
+pub(super) struct LoadQueue<S: SharedShard> {
+    ready: VecDeque<Arc<ShardHandle<S>>>,
+    /// Shards with the monotonic time at which they become ready.
+    delayed: Vec<(Duration, Arc<ShardHandle<S>>)>,
+    thread_count: usize,
+    pub(super) is_held: bool,
+}
+
+impl<S: SharedShard> Default for LoadQueue<S> {
+    fn default() -> Self {
+        Self {
+            ready: VecDeque::new(),
+            delayed: Vec::new(),
+            thread_count: 0,
+            is_held: false,
+        }
+    }
+}
+
+impl<S: SharedShard> CoordinatorRuntime<S> {
+    /// Loads the shards after `delay`, as soon as a thread is free.
+    pub(super) fn load(
+        &self,
+        shards: impl IntoIterator<Item = Arc<ShardHandle<S>>>,
+        delay: Duration,
+    ) {
+        if delay.is_zero() {
+            self.loads.lock().ready.extend(shards);
+            return self.start_loads();
+        }
+        let due = self.deps.clock.monotonic() + delay;
+        let shards = shards.into_iter().map(|shard| (due, shard));
+        self.loads.lock().delayed.extend(shards);
+        self.wake_timers_by(due);
+    }
+
+    /// Starts the delayed loads that are due, and returns when the next one is.
+    pub(super) fn start_delayed_loads(&self, now: Duration) -> Option<Duration> {
         {
-            let mut queue = self.loads.queue.lock();
-            queue.waiting.extend(hosted);
-            if queue.is_held || queue.under_way >= LOADS_MAX {
-                return;
+            let queue = &mut *self.loads.lock();
+            queue.delayed.retain(|(_, shard)| !shard.has_resigned());
+            let due = queue.delayed.extract_if(.., |(due, _)| *due <= now);
+            queue.ready.extend(due.map(|(_, shard)| shard));
+        }
+        self.start_loads();
+        self.loads.lock().delayed.iter().map(|(due, _)| *due).min()
+    }
+
+    /// Starts a thread for each ready shard, up to [`LOADS_MAX`].
+    pub(super) fn start_loads(&self) {
+        let wanted = {
+            let mut queue = self.loads.lock();
+            let ready = if queue.is_held { 0 } else { queue.ready.len() };
+            let wanted = ready.min(LOADS_MAX - queue.thread_count);
+            queue.thread_count += wanted;
+            wanted
+        };
+        for _ in 0..wanted {
+            let me = self.me.clone();
+            let job = move || me.upgrade().map(|runtime| runtime.load_ready());
+            if self.deps.workers.run(job).is_ok() {
+                continue;
             }
-            queue.under_way += 1;
-        }
-        self.start_thread();
-    }
-
-    /// An append has failed, so the shard's log is read once more. After a pause if that was just done: what it wanted to
-    /// write may be due again at once.
-    pub(crate) fn load_after_failure(&self, hosted: &Hosted<C>) {
-        let now = self.broker.clock.monotonic();
-        let before = hosted.failed_at.lock().replace(now);
-        match before {
-            Some(before) if now < before + 2 * RETRY_AFTER => self.load_later(hosted.shared()),
-            _ => self.load_soon(hosted.shared()),
+            // The broker is stopping, or its workers are overloaded. Retry later, unless another thread drains the queue.
+            let mut queue = self.loads.lock();
+            queue.thread_count -= 1;
+            if queue.thread_count == 0 {
+                let left = std::mem::take(&mut queue.ready);
+                drop(queue);
+                self.load(left, RELOAD_BACKOFF);
+            }
         }
     }
 
-    /// No log begins to be read until [`Shards::release_loads`]. The level at which the cluster works is about to change, and
-    /// a partition that this broker leads from the same moment on must not be loaded by the former rule: its groups may have
-    /// been given away by another leader.
-    pub(crate) fn hold_loads(&self) {
-        self.loads.queue.lock().is_held = true;
-    }
-
-    /// The new level is there to be seen.
-    pub(crate) fn release_loads(&self) {
-        self.loads.queue.lock().is_held = false;
-        (0..LOADS_MAX).for_each(|_| self.load_soon(None));
-    }
-
-    /// Reading failed: the broker's one task tries once more when it is time.
-    pub(super) fn load_later(&self, hosted: impl IntoIterator<Item = Arc<Hosted<C>>>) {
-        let due = self.broker.clock.monotonic() + RETRY_AFTER;
-        let hosted = hosted.into_iter().map(|hosted| (due, hosted));
-        self.loads.later.lock().extend(hosted);
-        self.alarm.set(due);
-    }
-
-    /// Tries those that failed and are due. Returns when to look again.
-    pub(super) fn retry_loads(&self, now: Duration) -> Option<Duration> {
-        let due: Vec<_> = {
-            let mut later = self.loads.later.lock();
-            later.retain(|(_, hosted)| !hosted.is_over());
-            later.extract_if(.., |(due, _)| *due <= now).collect()
-        };
-        for (_, hosted) in due {
-            self.load_soon(Some(hosted));
-        }
-        let later = self.loads.later.lock();
-        later.iter().map(|(due, _)| *due).min()
-    }
-
-    fn start_thread(&self) {
-        let Some(coordinator) = self.coordinator.upgrade() else {
-            return;
-        };
-        if self
-            .broker
-            .workers
-            .run(move || coordinator.shards().load_all(&coordinator))
-            .is_err()
-        {
-            // The broker stops, or its threads have more to do than they manage: once more later, unless
-            // another thread is at it.
-            let left = {
-                let mut queue = self.loads.queue.lock();
-                queue.under_way -= 1;
-                match queue.under_way {
-                    0 => std::mem::take(&mut queue.waiting),
-                    _ => VecDeque::new(),
-                }
-            };
-            self.load_later(left);
-        }
-    }
-
-    fn load_all(&self, coordinator: &C) {
+    fn load_ready(&self) {
         loop {
-            let next = {
-                let mut queue = self.loads.queue.lock();
-                let next = match queue.is_held {
-                    true => None,
-                    false => queue.waiting.pop_front(),
-                };
-                if next.is_none() {
-                    queue.under_way -= 1;
-                }
-                next
-            };
-            let Some(hosted) = next else {
+            let mut queue = self.loads.lock();
+            let is_held = queue.is_held;
+            let Some(shard) = queue.ready.pop_front_if(|_| !is_held) else {
+                queue.thread_count -= 1;
                 return;
             };
-            load(coordinator, &hosted);
+            drop(queue);
+            self.load_one(shard);
         }
     }
-}
 
-fn load<C: Coordinator>(coordinator: &C, hosted: &Arc<Hosted<C>>) {
-    let (partition, led_since) = (hosted.partition.topic_partition(), hosted.led_since);
-    let shards = coordinator.shards();
-    let started = shards.broker.clock.monotonic();
-    // A panic over one log must not keep all others from being read.
-    let read = catch_unwind(AssertUnwindSafe(|| read(coordinator, hosted)));
-    match read.unwrap_or(Err(LoadError::Panicked)) {
-        Ok(end_offset) => {
-            let took_ms = shards
-                .broker
-                .clock
-                .monotonic()
-                .saturating_sub(started)
-                .as_millis();
-            debug!(%partition, %led_since, end_offset, took_ms, "a coordinator's log is loaded");
-        }
-        Err(LoadError::Resigned) => {
-            // If it did not look on yet, it was not told: it would be "loading" for ever.
-            hosted.on_resigned();
-            info!(%partition, %led_since, "a coordinator's log is not loaded: another broker leads");
-        }
-        Err(failure) => {
-            error!(%partition, %failure, "a coordinator's log cannot be loaded; once more in a few seconds");
-            shards.load_later([Arc::clone(hosted)]);
+    fn load_one(&self, shard: Arc<ShardHandle<S>>) {
+        let (partition, elected_epoch) = (shard.partition.topic_partition(), shard.elected_epoch);
+        let started = self.deps.clock.monotonic();
+        // A panic over one log must not keep the others from being loaded.
+        let replayed = catch_unwind(AssertUnwindSafe(|| self.replay(&shard)));
+        match replayed.unwrap_or(Err(ShardLoadError::Panicked)) {
+            Ok(end_offset) => {
+                let took_ms = self
+                    .deps
+                    .clock
+                    .monotonic()
+                    .saturating_sub(started)
+                    .as_millis();
+                debug!(%partition, %elected_epoch, end_offset, took_ms, "loaded a coordinator shard");
+                self.shard_loaded.notify_one();
+            }
+            Err(ShardLoadError::Resigned) => {
+                // If the listener was not registered yet, the shard has missed `on_resigned` and would respond with
+                // COORDINATOR_LOAD_IN_PROGRESS for ever.
+                shard.on_resigned();
+                info!(%partition, %elected_epoch, "stopped loading a coordinator shard: another broker is the leader");
+            }
+            Err(error) => {
+                error!(%partition, %error, "failed to load a coordinator shard; retrying in a few seconds");
+                self.load([shard], RELOAD_BACKOFF);
+            }
         }
     }
-}
 
-/// Replays the log from its start to where it ends now, and returns that: only the shard itself appends to it.
-fn read<C: Coordinator>(coordinator: &C, hosted: &Arc<Hosted<C>>) -> Result<Offset, LoadError> {
-    let listener: Arc<dyn HighWatermarkListener> = Arc::clone(hosted) as _;
-    let listening = hosted.partition.listen(hosted.led_since, listener)?;
-    hosted.on_high_watermark(listening.high_watermark);
-    coordinator.load(hosted, listening.log_end_offset)?;
-    Ok(listening.log_end_offset)
-}
+    /// Replays the whole log into a new shard and returns the log's end offset. Nothing else appends meanwhile.
+    fn replay(&self, handle: &Arc<ShardHandle<S>>) -> Result<Offset, ShardLoadError> {
+        let listener: Arc<dyn HighWatermarkListener> = Arc::clone(handle) as _;
+        let listening = handle.partition.listen(handle.elected_epoch, listener)?;
+        handle.on_high_watermark(listening.high_watermark);
+        let (partition, end_offset) =
+            (handle.partition.topic_partition(), listening.log_end_offset);
+        let mut shard = S::new(partition.partition, &self.deps.metadata_cache.newest());
+        // This image is not older than the election, and lacks the partitions that are added during the replay.
+        let image = self.deps.metadata_cache.coming();
+        self.scan(handle, end_offset, |entry| {
+            if let Err(error) = shard.replay(entry) {
+                warn!(%partition, %error, "skipping a coordinator record that cannot be decoded");
+            }
+        })?;
+        shard.finish_replay(&image);
+        handle.with_runtime(self, |runtime, writer, cx| {
+            runtime.on_loaded(writer, cx, shard, end_offset);
+        });
+        Ok(end_offset)
+    }
 
-impl<C: Coordinator> Hosted<C> {
-    /// Reads the log up to `end_offset` (exclusive), `chunk_bytes` at a time, and gives `act` each entry.
+    /// Calls `act` with each entry of the shard's log below `end_offset`. It may wait for the disk.
     pub(crate) fn scan(
         &self,
+        shard: &ShardHandle<S>,
         end_offset: Offset,
-        chunk_bytes: i32,
-        mut act: impl FnMut(Entry<'_>),
-    ) -> Result<(), LoadError> {
-        let chunk_bytes = usize::try_from(chunk_bytes).unwrap_or(1);
-        self.partition
+        mut act: impl FnMut(ReplayEntry<'_>),
+    ) -> Result<(), ShardLoadError> {
+        let chunk_bytes = usize::try_from(self.topic.load_buffer_bytes).unwrap_or(1);
+        shard
+            .partition
             .scan(0..end_offset, chunk_bytes, |batch, from| {
-                if self.is_over() {
-                    return Err(LoadError::Resigned);
+                if shard.has_resigned() {
+                    return Err(ShardLoadError::Resigned);
                 }
                 Ok(read_entries(batch, from, &mut act)?)
             })

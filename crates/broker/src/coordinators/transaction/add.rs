@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use coordinator::transaction::{Answer, Protocol, Request};
+use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
 use futures_util::future::join_all;
 use metadata::{MetadataImage, TopicImage};
 use protocol::Str;
@@ -55,7 +55,7 @@ pub(crate) struct Addition {
     pub(crate) producer: ProducerIdAndEpoch,
     pub(crate) topics: Vec<AddPartitionsToTxnTopic>,
     /// By which rules the partitions are added. `None`: they are only looked for.
-    pub(crate) protocol: Option<Protocol>,
+    pub(crate) protocol: Option<TransactionVersion>,
 }
 
 impl Addition {
@@ -79,7 +79,7 @@ impl Addition {
                     partitions,
                 },
             };
-            state.transactions.ask(&self.id, request)
+            state.transactions.handle(&self.id, request)
         });
         async move {
             let answer = match asked {
@@ -87,13 +87,13 @@ impl Addition {
                 Err(codes) => return self.results(codes.into_iter()),
             };
             match answer {
-                Answer::Verified(belongs) => {
+                TransactionResponse::Verified(belongs) => {
                     self.results(belongs.into_iter().map(|belongs| match belongs {
                         true => ErrorCode::None,
                         false => ErrorCode::TransactionAbortable,
                     }))
                 }
-                Answer::Refused(code) => self.refused(code),
+                TransactionResponse::Refused(code) => self.refused(code),
                 _ => self.refused(ErrorCode::None),
             }
         }
@@ -146,7 +146,7 @@ impl Addition {
     }
 }
 
-/// Versions 4 and 5, which brokers send: many transactions at once, and of the second protocol unless they only verify.
+/// Versions 4 and 5, which brokers send: many transactions at once, and of protocol v2 unless they only verify.
 pub(crate) fn add_batched(
     state: &BrokerState,
     request: AddPartitionsToTxnRequest,
@@ -158,7 +158,7 @@ pub(crate) fn add_batched(
             id: transactional_id.clone(),
             producer: ProducerIdAndEpoch::new(transaction.producer_id, transaction.producer_epoch),
             topics: transaction.topics,
-            protocol: (!transaction.verify_only).then_some(Protocol::Second),
+            protocol: (!transaction.verify_only).then_some(TransactionVersion::V2),
         };
         let asked = addition.ask(state, find);
         async move {

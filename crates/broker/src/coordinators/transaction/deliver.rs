@@ -1,54 +1,88 @@
-//! The coordinator's task: it meets deadlines, takes markers to the leaders of their partitions, and reserves producer ids.
+//! Carries out the actions of transaction shards: sends markers to the leaders of their partitions, and reserves producer ids.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use coordinator::by_topic;
-use coordinator::transaction::{Markers, Protocol};
+use coordinator::transaction::{Markers, TransactionAction, TransactionShard, TransactionVersion};
 use futures_util::StreamExt as _;
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
 use protocol::records::Outcome;
 use rpc::transport::is_news;
-use tokio_util::sync::CancellationToken;
-use tracing::warn;
+use tokio::sync::Notify;
+use tracing::{info, warn};
 use types::ErrorCode;
 
 use super::markers::write_requested;
+use crate::coordinators::producer_ids::ProducerIds;
+use crate::coordinators::runtime::ShardHandle;
 use crate::state::BrokerState;
 
-/// The version of `WriteTxnMarkers` that says of which protocol a marker is.
+/// The version of `WriteTxnMarkers` that carries the transaction version.
 const VERSION: i16 = 2;
 
-/// Runs until `stop`. Markers that are under way then are sent once more by the next coordinator.
-pub(crate) async fn run(state: Arc<BrokerState>, stop: CancellationToken) {
-    let transactions = &*state.transactions;
-    // Two futures of one task would be polled for each other's wakeups, of which markers have thousands a second.
-    let mut parts = FuturesUnordered::from_iter([
-        Either::Left(transactions.shards.meet_deadlines(transactions, stop)),
-        Either::Right(Either::Left(deliver_markers(&state))),
-        Either::Right(Either::Right(reserve_producer_ids(&state))),
-    ]);
-    parts.next().await;
+/// Work that shards leave to the coordinator's task, because it must not run under their locks.
+#[derive(Debug, Default)]
+pub(super) struct TransactionOutbox {
+    /// At most one entry for each partition of a prepared transaction, plus one for each change of its leader. No other
+    /// lock is taken under this one.
+    markers: Mutex<Vec<(Arc<ShardHandle<TransactionShard>>, Markers)>>,
+    has_markers: Notify,
+    lacks_producer_ids: Notify,
+    pub(super) timed_out_count: AtomicU64,
 }
 
-async fn deliver_markers(state: &BrokerState) {
-    let transactions = &state.transactions;
-    let mut under_way = FuturesUnordered::new();
-    loop {
-        tokio::select! {
-            () = transactions.chores.has_markers.notified() => {
-                let queued = std::mem::take(&mut *transactions.chores.markers.lock());
-                for (hosted, markers) in queued {
-                    let sent = send(state, &markers);
-                    under_way.push(async move { (hosted, markers, sent.await) });
+impl TransactionOutbox {
+    pub(super) fn perform(
+        &self,
+        producer_ids: &ProducerIds,
+        shard: &ShardHandle<TransactionShard>,
+        action: TransactionAction<'_>,
+    ) {
+        match action {
+            TransactionAction::AllocateProducerId(id) => {
+                *id = producer_ids.take();
+                if id.is_none() {
+                    self.lacks_producer_ids.notify_one();
                 }
             }
-            Some((hosted, markers, codes)) = under_way.next() => {
-                tell_if_lasting(&markers, &codes);
-                transactions.visit(&hosted, |shard, broker, at| shard.on_markers_written(broker, at, &markers, &codes));
+            TransactionAction::SendMarkers(markers) => {
+                let entry = shard.shared().map(|shard| (shard, markers));
+                self.markers.lock().extend(entry);
+                self.has_markers.notify_one();
+            }
+            TransactionAction::ReportTimeout(id, aborted) => {
+                self.timed_out_count.fetch_add(1, Ordering::Relaxed);
+                let (producer_id, timeout_ms) = (aborted.producer.id, aborted.timeout_ms);
+                info!(transactional_id = ?id, %producer_id, timeout_ms, "aborting a transaction that has timed out");
+            }
+        }
+    }
+}
+
+/// Never returns. The next coordinator sends again the markers that are in flight when the future is dropped.
+pub(super) async fn deliver_markers(state: &BrokerState) {
+    let transactions = &state.transactions;
+    let mut in_flight = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            () = transactions.outbox.has_markers.notified() => {
+                let queued = std::mem::take(&mut *transactions.outbox.markers.lock());
+                for (handle, markers) in queued {
+                    let sent = send(state, &markers);
+                    in_flight.push(async move { (handle, markers, sent.await) });
+                }
+            }
+            Some((handle, markers, codes)) = in_flight.next() => {
+                warn_if_lasting(&markers, &codes);
+                handle.with_runtime(&transactions.runtime, |runtime, writer, cx| {
+                    runtime.execute(writer, cx, |shard, step| shard.on_markers_written(step, &markers, &codes));
+                });
             }
         }
     }
@@ -95,9 +129,9 @@ fn request(markers: &Markers) -> WriteTxnMarkersRequest {
         partition_indexes,
     });
     let protocol = if marker.bumps_epoch {
-        Protocol::Second
+        TransactionVersion::V2
     } else {
-        Protocol::First
+        TransactionVersion::V1
     };
     let writable = WritableTxnMarker {
         producer_id: marker.producer.id.0,
@@ -112,8 +146,8 @@ fn request(markers: &Markers) -> WriteTxnMarkersRequest {
     }
 }
 
-/// Logs the refusals that a failover does not explain, once in a while for each leader.
-fn tell_if_lasting(markers: &Markers, codes: &[ErrorCode]) {
+/// Logs the errors that a failover does not explain, once in a while for each leader.
+fn warn_if_lasting(markers: &Markers, codes: &[ErrorCode]) {
     let is_lasting = |code: &ErrorCode| {
         !matches!(
             code,
@@ -127,20 +161,20 @@ fn tell_if_lasting(markers: &Markers, codes: &[ErrorCode]) {
     if let Some((partition, code)) = results.find(|(_, code)| is_lasting(code))
         && is_news(&markers.leader.to_string(), &code.to_string())
     {
-        warn!(transactional_id = ?markers.id, %partition, %code, "a transaction cannot be completed yet: a partition refuses its marker");
+        warn!(transactional_id = ?markers.id, %partition, %code, "cannot complete a transaction yet: a partition rejected its marker");
     }
 }
 
-async fn reserve_producer_ids(state: &BrokerState) {
+pub(super) async fn reserve_producer_ids(state: &BrokerState) {
     loop {
         state
             .transactions
-            .chores
+            .outbox
             .lacks_producer_ids
             .notified()
             .await;
         if let Err(error) = state.reserve_producer_ids().await {
-            warn!(%error, "no block of producer ids");
+            warn!(%error, "failed to reserve a block of producer ids");
         }
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::OFFSETS_TOPIC;
-use coordinator::transaction::{Protocol, TRANSACTIONS_TOPIC};
+use coordinator::transaction::{TRANSACTIONS_TOPIC, TransactionVersion};
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
     WritableTxnMarkerTopic, WritableTxnMarkerTopicResult, WriteTxnMarkersRequest,
@@ -77,7 +77,8 @@ fn marker_of(writable: &WritableTxnMarker) -> Marker {
             },
             coordinator_epoch: writable.coordinator_epoch,
         },
-        bumps_epoch: Protocol::of_level(writable.transaction_version.into()) == Protocol::Second,
+        bumps_epoch: TransactionVersion::of_level(writable.transaction_version.into())
+            == TransactionVersion::V2,
     }
 }
 

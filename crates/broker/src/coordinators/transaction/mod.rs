@@ -1,5 +1,5 @@
-//! Transactions between brokers: the coordinator of the ids whose partitions of `__transaction_state` this broker leads,
-//! and what leaders and coordinators ask each other.
+//! The transaction coordinator: [`TransactionShard`] on the [`CoordinatorRuntime`], for `__transaction_state`. Also the
+//! requests that partition leaders and coordinators send each other.
 //!
 //! ```text
 //!  producer ── first records ──► leader ── admit: AddPartitionsToTxn ──► coordinator ─► __transaction_state
@@ -7,19 +7,127 @@
 //!                                leader ◄── markers: WriteTxnMarkers ─── coordinator
 //! ```
 //!
-//! What a coordinator does is decided by [`coordinator::transaction`]; its logs, locks and threads are those of
-//! [`crate::coordinators::runtime`]. The two requests travel on the streams of [`rpc::requests`], or are calls within this broker.
+//! The two requests travel on the streams of [`rpc::requests`], or are calls within this broker.
 
 mod add;
 mod deliver;
-mod host;
 mod markers;
-mod shards;
 mod verification;
 
 pub(crate) use add::{Addition, add_batched, find_by_id, find_by_name};
-pub(crate) use coordinator::transaction::TRANSACTIONS_TOPIC;
-pub(crate) use deliver::run;
 pub(crate) use markers::{response as markers_response, write_requested};
-pub(crate) use shards::Transactions;
 pub(crate) use verification::{PendingVerification, VerificationError};
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use config::server::ServerConfig;
+use coordinator::transaction::{
+    Request, Transaction, TransactionResponse, TransactionSettings, TransactionShard,
+};
+use metadata::feature::RaudalVersion;
+use security::acl::ResourceKind;
+use types::ErrorCode;
+
+use self::deliver::TransactionOutbox;
+use super::producer_ids::ProducerIds;
+use super::runtime::{CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
+use crate::partition::VerificationGuard;
+
+/// The key type of transactional ids in `FindCoordinator`.
+pub(crate) const KEY_TYPE: i8 = 1;
+
+pub(crate) const fn topic(config: &ServerConfig) -> CoordinatorTopic {
+    let keys = &config.transactions;
+    CoordinatorTopic {
+        is_enabled: |image| RaudalVersion::of(image).has_transactions(),
+        partition_count: keys.transaction_state_log_num_partitions,
+        segment_bytes: keys.transaction_state_log_segment_bytes,
+        load_buffer_bytes: keys.transaction_state_log_load_buffer_size,
+        ..CoordinatorTopic::of::<TransactionShard>(config, KEY_TYPE, ResourceKind::TransactionalId)
+    }
+}
+
+/// The transactional ids whose partitions this broker leads.
+#[derive(Debug)]
+pub(crate) struct TransactionCoordinator {
+    pub(crate) runtime: Arc<CoordinatorRuntime<TransactionShard>>,
+    outbox: Arc<TransactionOutbox>,
+}
+
+impl TransactionCoordinator {
+    pub(crate) fn new(deps: &CoordinatorDeps, producer_ids: Arc<ProducerIds>) -> Self {
+        let config = &deps.config;
+        let settings = TransactionSettings {
+            timeout_max: config.transactions.transaction_max_timeout,
+            id_expiration: config.transactions.transactional_id_expiration,
+            commit_timeout: config.offsets.offsets_commit_timeout,
+        };
+        let outbox = Arc::<TransactionOutbox>::default();
+        let shared = Arc::clone(&outbox);
+        let hooks = CoordinatorHooks::<TransactionShard> {
+            perform: Some(Box::new(move |shard, action| {
+                shared.perform(&producer_ids, shard, action);
+            })),
+            // A shard may be active before the image of its election is published. The previous image may lack a new
+            // topic, whose partitions would count as deleted and get no marker.
+            sees_coming_image: true,
+            tasks: &[
+                |state| Box::pin(deliver::deliver_markers(state)),
+                |state| Box::pin(deliver::reserve_producer_ids(state)),
+            ],
+            ..CoordinatorHooks::default()
+        };
+        let runtime = CoordinatorRuntime::new(deps, topic(config), settings, hooks);
+        Self { runtime, outbox }
+    }
+
+    /// Passes the request to the id's shard, which has decided or parked it when this returns.
+    ///
+    /// # Cancel safety
+    /// Dropping the future drops a parked request, but does not undo a decided one.
+    pub(crate) fn handle(
+        &self,
+        id: &str,
+        request: Request,
+    ) -> impl Future<Output = TransactionResponse> + Send + use<> {
+        let handled = if id.is_empty() {
+            Err(ErrorCode::InvalidRequest)
+        } else {
+            (self.runtime).handle(id, (id, request), VerificationGuard::UNASKED)
+        };
+        async move {
+            let not_coordinator = TransactionResponse::Refused(ErrorCode::NotCoordinator);
+            match handled {
+                Ok(response) => response.await.unwrap_or(not_coordinator),
+                Err(code) => TransactionResponse::Refused(code),
+            }
+        }
+    }
+
+    /// Calls `show` with every id, under the lock of its shard.
+    ///
+    /// # Errors
+    /// A shard is loading, or another broker may have become its coordinator. `show` has seen all other ids.
+    pub(crate) fn for_each(
+        &self,
+        mut show: impl FnMut(&str, &Transaction),
+    ) -> Result<(), ErrorCode> {
+        let mut error = (self.runtime.is_closed()).then_some(ErrorCode::CoordinatorNotAvailable);
+        for handle in self.runtime.shards() {
+            if !self.runtime.deps.has_leader_lease(&handle.partition) {
+                error = Some(ErrorCode::CoordinatorNotAvailable);
+            }
+            handle.inspect(&self.runtime, |runtime| match runtime.active_shard() {
+                Ok(shard) => shard.table().iter().for_each(|(id, known)| show(id, known)),
+                Err(code) => error = Some(code),
+            });
+        }
+        error.map_or(Ok(()), Err)
+    }
+
+    /// How many transactions have timed out since the broker started.
+    pub(crate) fn timed_out_count(&self) -> u64 {
+        self.outbox.timed_out_count.load(Ordering::Relaxed)
+    }
+}

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::transaction::{Protocol, registration_of};
+use coordinator::transaction::{TransactionVersion, registration_of};
 use protocol::Str;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTransaction,
@@ -54,12 +54,16 @@ impl VerificationError {
 pub(crate) struct PendingVerification {
     id: Str,
     producer: ProducerIdAndEpoch,
-    protocol: Protocol,
+    protocol: TransactionVersion,
     partitions: Vec<(Arc<Partition>, UnverifiedPartition)>,
 }
 
 impl PendingVerification {
-    pub(crate) const fn new(id: Str, producer: ProducerIdAndEpoch, protocol: Protocol) -> Self {
+    pub(crate) const fn new(
+        id: Str,
+        producer: ProducerIdAndEpoch,
+        protocol: TransactionVersion,
+    ) -> Self {
         Self {
             id,
             producer,
@@ -70,7 +74,7 @@ impl PendingVerification {
 
     /// Returns the partition's guard if the coordinator is not needed. Otherwise adds it to those to be verified.
     pub(crate) fn include(&mut self, partition: Arc<Partition>) -> Option<VerificationGuard> {
-        if self.protocol == Protocol::First && !partition.settings().verifies_transactions {
+        if self.protocol == TransactionVersion::V1 && !partition.settings().verifies_transactions {
             return Some(VerificationGuard::UNCHECKED);
         }
         let unverified = partition.start_verification(self.producer);
@@ -101,7 +105,9 @@ impl PendingVerification {
             .into_iter();
         let result = |(_, unverified): &(_, UnverifiedPartition)| match codes.next() {
             None => Err(VerificationError::Unanswered),
-            Some(ErrorCode::None) => Ok(unverified.confirmed(self.protocol == Protocol::Second)),
+            Some(ErrorCode::None) => {
+                Ok(unverified.confirmed(self.protocol == TransactionVersion::V2))
+            }
             Some(ErrorCode::TransactionAbortable) => Err(VerificationError::NotAdded),
             // Only a coordinator fences a producer for good.
             Some(ErrorCode::ProducerFenced) => {
@@ -161,7 +167,7 @@ impl PendingVerification {
             transactional_id: self.id.clone(),
             producer_id: self.producer.id.0,
             producer_epoch: self.producer.epoch.0,
-            verify_only: self.protocol == Protocol::First,
+            verify_only: self.protocol == TransactionVersion::V1,
             topics: topics.collect(),
         };
         AddPartitionsToTxnRequest {

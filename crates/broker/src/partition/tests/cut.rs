@@ -94,7 +94,7 @@ fn a_replica_that_is_elected_while_its_log_is_cut_leads_with_what_is_left() {
     });
     let cut = partition.truncate(SessionId(1), LeaderEpoch(0), 1);
     assert_eq!(cut.expect("cut").log_end_offset, 1);
-    while partition.led_since().is_none() {
+    while partition.elected_epoch().is_none() {
         std::thread::yield_now();
     }
     let appended = partition.append(None, &batch(10), false, true, NOW_MS);

@@ -69,7 +69,7 @@ fn own_batches_are_of_one_leadership_and_for_enough_replicas() {
     let mut oracle = Oracle::new();
     oracle.elect();
     let partition = &oracle.partition;
-    assert_eq!(partition.led_since(), Some(LeaderEpoch(0)));
+    assert_eq!(partition.elected_epoch(), Some(LeaderEpoch(0)));
     let failure = partition.append_own(own_batch(), LeaderEpoch(1));
     assert!(matches!(failure, Err(AppendFailure::NotLeader)));
     assert_eq!(partition.may_append(LeaderEpoch(1)), Err(MayNot::NotLeader));
@@ -82,6 +82,6 @@ fn own_batches_are_of_one_leadership_and_for_enough_replicas() {
     let failure = partition.append_own(own_batch(), LeaderEpoch(0));
     assert!(matches!(failure, Err(AppendFailure::TooFewInSync)));
     partition.retire();
-    assert_eq!(partition.led_since(), None);
+    assert_eq!(partition.elected_epoch(), None);
     assert_eq!(partition.may_append(LeaderEpoch(0)), Err(MayNot::NotLeader));
 }

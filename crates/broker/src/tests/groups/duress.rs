@@ -4,6 +4,7 @@
 use protocol::messages::describe_groups::DescribeGroupsRequest;
 
 use super::*;
+use crate::coordinators::runtime::AnyCoordinator;
 
 #[tokio::test]
 async fn a_commit_that_waits_too_long_says_that_it_is_not_certain() {
@@ -68,7 +69,7 @@ async fn a_broker_that_leaves_sends_groups_away_before_it_gives_up_leading() {
     request.member_id = client.member_id("g").await.into();
     let mut sent = client.connection.send(&request, 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
-    broker.state.groups.shards.close();
+    broker.state.groups.runtime.close();
     let answer = timeout(PATIENCE, sent).await.expect("in time");
     assert_code(
         answer.expect("answered").error_code,
@@ -133,11 +134,14 @@ async fn a_commit_larger_than_a_segment_is_refused_and_groups_go_on() {
 }
 
 #[tokio::test]
-async fn after_a_panic_groups_are_loaded_anew() {
+async fn after_a_panic_groups_are_reloaded() {
     let broker = TestBroker::with_groups().await;
     let client = broker.client().await;
     assert_eq!(client.commit(5).await, 0);
-    broker.state.groups.panic_in(0);
+    let runtime = &broker.state.groups.runtime;
+    let shard = runtime.shard(0).expect("led here");
+    let result: Option<()> = shard.with_runtime(runtime, |_, _, _| panic!("on purpose"));
+    assert!(result.is_none());
     let loading = ErrorCode::CoordinatorLoadInProgress.to_wire();
     assert_eq!(client.committed_offset().await, Err(loading));
     broker.pass(5);

@@ -9,7 +9,8 @@ use protocol::data::group_metadata::MemberMetadata;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 
 use crate::classic::portrait::PortraitMember;
-use crate::env::{Caller, Token};
+use crate::env::Caller;
+use crate::runtime::RequestId;
 
 /// A member's id, owned: a string of a request would keep the whole request in memory.
 pub(in crate::classic) type MemberId = Arc<str>;
@@ -27,9 +28,9 @@ pub(in crate::classic) enum Waiting {
     #[default]
     Nothing,
     /// A `JoinGroup`, until the barrier opens.
-    Join(Token),
+    Join(RequestId),
     /// A `SyncGroup`, until the leader has assigned.
-    Sync(Token),
+    Sync(RequestId),
 }
 
 /// A member of a classic group.

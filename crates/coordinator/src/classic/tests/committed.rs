@@ -7,17 +7,19 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::sync_group::SyncGroupRequest;
 use types::Uuid;
 
-use crate::env::{Caller, Context, Now, Token};
-use crate::request::{Answer, Request};
+use crate::env::Caller;
+use crate::request::{GroupResponse, Request};
+use crate::runtime::testing::TestRuntime;
+use crate::runtime::{CoordinatorTime, ShardContext};
 use crate::settings::Settings;
-use crate::shard::Shard;
+use crate::shard::GroupShard;
 
 #[test]
 fn assignments_leave_when_the_record_that_holds_them_is_committed() {
     let image = MetadataImage::default();
     let settings = Settings::default();
-    let at = |ms| Context {
-        now: Now {
+    let at = |ms| ShardContext {
+        now: CoordinatorTime {
             monotonic: Duration::from_millis(ms),
             wall_ms: 0,
         },
@@ -31,16 +33,17 @@ fn assignments_leave_when_the_record_that_holds_them_is_committed() {
         fresh_id: Uuid::ONE,
         topic_filter: None,
     };
-    let mut shard = Shard::loading();
-    shard.on_loaded(&at(0), 0, 0);
+    let mut owner = TestRuntime::<GroupShard>::new();
+    owner.install(&at(0), owner.replayed(0, &image));
 
-    let born = shard.handle(&at(0), &caller, Token(1), &join());
-    assert_eq!(born.len(), 1);
-    shard.on_appended(&born, 1);
-    let none = shard.on_time(&at(3000));
-    assert!(none.is_empty() && shard.take_ready().is_empty());
-    shard.on_high_watermark(&at(3000), 1);
-    let [(Token(1), Answer::Join(joined))] = &*shard.take_ready() else {
+    let handled = owner.run(&at(0), |runtime, log, cx| {
+        runtime.handle(log, cx, (&caller, &join()), 1)
+    });
+    assert_eq!((handled, owner.partition.end()), (Ok(()), 1));
+    owner.run(&at(3000), |runtime, log, cx| runtime.on_timer(log, cx));
+    assert!(owner.partition.end() == 1 && owner.responses.is_empty());
+    owner.commit_all(&at(3000));
+    let [(1, Some(GroupResponse::Join(joined)))] = &*std::mem::take(&mut owner.responses) else {
         panic!("the join is to be answered");
     };
 
@@ -50,11 +53,13 @@ fn assignments_leave_when_the_record_that_holds_them_is_committed() {
         member_id: joined.member_id.clone(),
         ..SyncGroupRequest::default()
     };
-    let assigned = shard.handle(&at(3000), &caller, Token(2), &Request::Sync(sync));
-    shard.on_appended(&assigned, 2);
-    assert!(shard.take_ready().is_empty());
-    shard.on_high_watermark(&at(3001), 2);
-    let [(Token(2), Answer::Sync(synced))] = &*shard.take_ready() else {
+    let sync = Request::Sync(sync);
+    let handled = owner.run(&at(3000), |runtime, log, cx| {
+        runtime.handle(log, cx, (&caller, &sync), 2)
+    });
+    assert!(handled.is_ok() && owner.responses.is_empty());
+    owner.commit_all(&at(3001));
+    let [(2, Some(GroupResponse::Sync(synced)))] = &*owner.responses else {
         panic!("the sync is to be answered");
     };
     assert_eq!(synced.error_code, 0);

@@ -11,10 +11,10 @@ use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use super::room::{Came, Room};
-use crate::env::Token;
 use crate::group::Group as Slot;
 use crate::record::Record;
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
+use crate::runtime::RequestId;
 use crate::settings::Settings;
 
 /// Clients, each of which remembers the last two ids that it was given.
@@ -88,8 +88,8 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 struct History {
     room: Room,
     /// What waits, and whose it is.
-    open: HashMap<Token, usize>,
-    answered: BTreeSet<Token>,
+    open: HashMap<RequestId, usize>,
+    answered: BTreeSet<RequestId>,
     /// The newest first.
     ids: Vec<Vec<String>>,
     given: BTreeSet<String>,
@@ -237,14 +237,14 @@ impl History {
             assert!(self.answered.insert(token), "{token:?} is answered twice");
             let client = self.open.remove(&token).expect("it was asked");
             match answer {
-                Answer::Join(it) if it.error_code == 79 => self.give(client, &it.member_id),
-                Answer::Join(it) if it.error_code == 0 => {
+                GroupResponse::Join(it) if it.error_code == 79 => self.give(client, &it.member_id),
+                GroupResponse::Join(it) if it.error_code == 0 => {
                     self.give(client, &it.member_id);
                     if !it.members.is_empty() && !it.skip_assignment {
                         self.lead(it.generation_id, &it.member_id);
                     }
                 }
-                Answer::Sync(it) if it.error_code == 0 => self.assigned(&it.assignment),
+                GroupResponse::Sync(it) if it.error_code == 0 => self.assigned(&it.assignment),
                 _ => {}
             }
         }

@@ -7,10 +7,11 @@ use metadata::MetadataImage;
 use types::Uuid;
 
 use crate::classic;
-use crate::env::{Call, Caller, Env, Now, Out, Token};
+use crate::env::{Call, Caller, Env, Out};
 use crate::group::Group as Slot;
 use crate::record::{GroupId, Mode, Record};
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
+use crate::runtime::{CoordinatorTime, RequestId};
 use crate::settings::Settings;
 use crate::timers::Timers;
 
@@ -18,7 +19,7 @@ use crate::timers::Timers;
 #[derive(Debug, Default)]
 pub(super) struct Came {
     pub(super) records: Vec<Record>,
-    pub(super) answers: Vec<(Token, Answer)>,
+    pub(super) answers: Vec<(RequestId, GroupResponse)>,
 }
 
 #[derive(Debug)]
@@ -54,9 +55,9 @@ impl Room {
         client_id: &str,
         version: i16,
         request: &Request,
-    ) -> (Token, Came) {
+    ) -> (RequestId, Came) {
         self.asked += 1;
-        let token = Token(self.asked);
+        let token = RequestId(self.asked);
         let caller = Caller {
             client_id: client_id.into(),
             client_host: "/10.0.0.1".into(),
@@ -77,7 +78,7 @@ impl Room {
                 Request::Heartbeat(request) => classic::heartbeat(slot, &call, env, request),
                 Request::Leave(request) => classic::leave(slot, &call, env, request),
                 Request::Describe(_) => {
-                    let answer = Answer::Describe(slot.describe(&call));
+                    let answer = GroupResponse::Describe(slot.describe(&call));
                     env.out.answer(call.id, token, answer);
                 }
                 other => panic!("not of a classic group: {other:?}"),
@@ -117,7 +118,7 @@ impl Room {
         let mut out = Out::default();
         let elapsed = i64::try_from(self.now.as_millis()).unwrap();
         let mut env = Env {
-            now: Now {
+            now: CoordinatorTime {
                 monotonic: self.now,
                 wall_ms: START_MS + elapsed,
             },

@@ -27,9 +27,10 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 use types::ErrorCode;
 
 use super::room::{Came, Room};
-use crate::env::{Committer, Token};
+use crate::env::Committer;
 use crate::record::Record;
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
+use crate::runtime::RequestId;
 use crate::settings::Settings;
 
 /// Plays the transcript with Kafka's defaults.
@@ -72,7 +73,7 @@ pub(super) fn resume(room: Room, transcript: &str) -> Room {
 
 struct Script {
     room: Room,
-    asked_by: HashMap<Token, String>,
+    asked_by: HashMap<RequestId, String>,
     /// The newest record.
     log: Option<Record>,
     came: VecDeque<String>,
@@ -256,12 +257,12 @@ fn leave(args: &Args<'_>) -> LeaveGroupRequest {
     }
 }
 
-fn show_answer(answer: &Answer) -> String {
+fn show_answer(answer: &GroupResponse) -> String {
     match answer {
-        Answer::Join(it) if it.error_code != 0 => {
+        GroupResponse::Join(it) if it.error_code != 0 => {
             format!("{} {}", it.error_code, short(&it.member_id))
         }
-        Answer::Join(it) => {
+        GroupResponse::Join(it) => {
             let members = it.members.iter().map(|member| {
                 let metadata = String::from_utf8_lossy(&member.metadata);
                 entry(&member.member_id, &metadata)
@@ -277,10 +278,10 @@ fn show_answer(answer: &Answer) -> String {
                 if it.skip_assignment { " skip" } else { "" },
             ) + &as_other(&it.member_id, &it.leader)
         }
-        Answer::Sync(it) if it.error_code != 0 => it.error_code.to_string(),
-        Answer::Sync(it) => format!("synced {}", String::from_utf8_lossy(&it.assignment)),
-        Answer::Heartbeat(it) => it.error_code.to_string(),
-        Answer::Leave(it) => {
+        GroupResponse::Sync(it) if it.error_code != 0 => it.error_code.to_string(),
+        GroupResponse::Sync(it) => format!("synced {}", String::from_utf8_lossy(&it.assignment)),
+        GroupResponse::Heartbeat(it) => it.error_code.to_string(),
+        GroupResponse::Leave(it) => {
             let codes = it
                 .members
                 .iter()
@@ -291,7 +292,7 @@ fn show_answer(answer: &Answer) -> String {
                 codes.collect::<Vec<_>>().join(" ")
             )
         }
-        Answer::Describe(it) => {
+        GroupResponse::Describe(it) => {
             let members = it.members.iter().map(|member| {
                 let metadata = String::from_utf8_lossy(&member.member_metadata);
                 let assignment = String::from_utf8_lossy(&member.member_assignment);

@@ -21,7 +21,7 @@ use protocol::{Message, Str};
 use super::room::{Room, beat, join, kind, owning};
 use crate::consumer::embedded;
 use crate::group::Group as Slot;
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
 use crate::settings::MigrationPolicy;
 
 fn embed(message: &impl Message, version: i16) -> Bytes {
@@ -75,7 +75,7 @@ fn joined(room: &mut Room, request: &JoinGroupRequest) -> JoinGroupResponse {
     let token = room.ask(9, &Request::Join(request.clone()));
     room.pass(0);
     match room.take(token) {
-        Some(Answer::Join(answer)) => answer,
+        Some(GroupResponse::Join(answer)) => answer,
         other => panic!("not an answer to a join: {other:?}"),
     }
 }
@@ -91,7 +91,7 @@ fn synced(room: &mut Room, member: &str, generation_id: i32) -> SyncGroupRespons
     };
     let token = room.ask(5, &Request::Sync(request));
     match room.take(token) {
-        Some(Answer::Sync(answer)) => answer,
+        Some(GroupResponse::Sync(answer)) => answer,
         other => panic!("not an answer to a sync: {other:?}"),
     }
 }
@@ -112,7 +112,7 @@ fn heartbeat(room: &mut Room, member: &str, generation_id: i32) -> i16 {
     };
     let token = room.ask(4, &Request::Heartbeat(request));
     match room.take(token) {
-        Some(Answer::Heartbeat(answer)) => answer.error_code,
+        Some(GroupResponse::Heartbeat(answer)) => answer.error_code,
         other => panic!("not an answer to a heartbeat: {other:?}"),
     }
 }
@@ -139,7 +139,7 @@ fn classic(assigned: Bytes) -> (Room, Str) {
     };
     let token = room.ask(5, &Request::Sync(sync));
     match room.take(token) {
-        Some(Answer::Sync(answer)) => assert_eq!(answer.error_code, 0),
+        Some(GroupResponse::Sync(answer)) => assert_eq!(answer.error_code, 0),
         other => panic!("not an answer to a sync: {other:?}"),
     }
     (room, member)
@@ -298,7 +298,7 @@ fn a_classic_member_may_join_a_consumer_group() {
     };
     let token = room.ask(5, &Request::Leave(leave));
     assert!(
-        matches!(room.take(token), Some(Answer::Leave(answer)) if answer.members[0].error_code == 0)
+        matches!(room.take(token), Some(GroupResponse::Leave(answer)) if answer.members[0].error_code == 0)
     );
     room.pass(1_000);
     assert_eq!(room.tell(&beat("a", 3)), "epoch 4 t:0,1");

@@ -16,9 +16,9 @@ use super::histories::{Client, Partitions};
 use super::migration::{assignment, classic_join, subscription};
 use super::room::{Room, beat, id_of};
 use crate::consumer::embedded;
-use crate::env::Token;
 use crate::group::Group as Slot;
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
+use crate::runtime::RequestId;
 
 const PARTITION_COUNT: i32 = 4;
 
@@ -37,10 +37,10 @@ struct Classic {
 enum Phase {
     #[default]
     Join,
-    Joining(Token),
+    Joining(RequestId),
     /// With the members it has to assign to, if it leads.
     Sync(Vec<Str>),
-    Syncing(Token),
+    Syncing(RequestId),
     Stable,
 }
 
@@ -77,7 +77,7 @@ impl Classic {
         };
         let answer: JoinGroupResponse = match room.take(token) {
             None => return,
-            Some(Answer::Join(answer)) => answer,
+            Some(GroupResponse::Join(answer)) => answer,
             Some(other) => panic!("not an answer to a join: {other:?}"),
         };
         self.phase = Phase::Join;
@@ -123,7 +123,7 @@ impl Classic {
         };
         let answer = match room.take(token) {
             None => return,
-            Some(Answer::Sync(answer)) => answer,
+            Some(GroupResponse::Sync(answer)) => answer,
             Some(other) => panic!("not an answer to a sync: {other:?}"),
         };
         self.phase = Phase::Join;
@@ -151,7 +151,7 @@ impl Classic {
         };
         let token = room.ask(4, &Request::Heartbeat(request));
         let code = match room.take(token) {
-            Some(Answer::Heartbeat(answer)) => answer.error_code,
+            Some(GroupResponse::Heartbeat(answer)) => answer.error_code,
             other => panic!("not an answer to a heartbeat: {other:?}"),
         };
         self.phase = Phase::Join;

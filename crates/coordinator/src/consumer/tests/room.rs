@@ -11,10 +11,11 @@ use protocol::messages::consumer_group_heartbeat::{
 };
 use types::{TopicId, Uuid};
 
-use crate::env::{Call, Caller, Committer, Env, Now, Out, Token};
+use crate::env::{Call, Caller, Committer, Env, Out};
 use crate::group::Group as Slot;
 use crate::record::{ConsumerPart, GroupId, Mode, Record};
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
+use crate::runtime::{CoordinatorTime, RequestId};
 use crate::settings::Settings;
 use crate::timers::Timers;
 use crate::{classic, consumer};
@@ -33,7 +34,7 @@ pub(super) struct Room {
     pub(super) topic_filter: Option<Arc<dyn crate::TopicFilter>>,
     timers: Timers,
     asked: u64,
-    answers: Vec<(Token, Answer)>,
+    answers: Vec<(RequestId, GroupResponse)>,
 }
 
 /// A topic's id: the first bytes of its name.
@@ -191,9 +192,9 @@ impl Room {
     }
 
     /// Asks whatever is in the slot, as a shard does.
-    pub(super) fn ask(&mut self, version: i16, request: &Request) -> Token {
+    pub(super) fn ask(&mut self, version: i16, request: &Request) -> RequestId {
         self.asked += 1;
-        let token = Token(self.asked);
+        let token = RequestId(self.asked);
         let caller = Caller {
             client_id: "client".into(),
             client_host: "/10.0.0.1".into(),
@@ -229,7 +230,8 @@ impl Room {
                 }
                 Request::Leave(request) => classic::leave(slot, &call, env, request),
                 Request::ConsumerDescribe(_) => {
-                    let answer = Answer::ConsumerDescribe(slot.consumer_describe(&call, env));
+                    let answer =
+                        GroupResponse::ConsumerDescribe(slot.consumer_describe(&call, env));
                     env.out.answer(call.id, token, answer);
                 }
                 other => panic!("not of a consumer group: {other:?}"),
@@ -239,7 +241,7 @@ impl Room {
     }
 
     /// The answer to a request, if it was answered.
-    pub(super) fn take(&mut self, token: Token) -> Option<Answer> {
+    pub(super) fn take(&mut self, token: RequestId) -> Option<GroupResponse> {
         let found = self.answers.iter().position(|(of, _)| *of == token)?;
         Some(self.answers.remove(found).1)
     }
@@ -258,7 +260,7 @@ impl Room {
     ) -> ConsumerGroupHeartbeatResponse {
         let token = self.ask(version, &Request::ConsumerHeartbeat(request.clone()));
         match self.take(token) {
-            Some(Answer::ConsumerHeartbeat(answer)) => answer,
+            Some(GroupResponse::ConsumerHeartbeat(answer)) => answer,
             other => panic!("a heartbeat is answered at once, not by {other:?}"),
         }
     }
@@ -354,7 +356,7 @@ impl Room {
         let mut out = Out::default();
         let elapsed = u64::try_from(self.now.as_millis()).unwrap();
         let mut env = Env {
-            now: Now {
+            now: CoordinatorTime {
                 monotonic: self.now,
                 wall_ms: i64::try_from(START_MS + elapsed).unwrap(),
             },

@@ -5,7 +5,7 @@ use std::time::Duration;
 use metadata::v1;
 
 use super::world::{DAY, World, request};
-use crate::shard::Shard;
+use crate::runtime::CoordinatorShard;
 
 /// The default of `offsets.retention.check.interval.ms`, and a little.
 const CHECK: Duration = Duration::from_mins(11);
@@ -118,7 +118,7 @@ fn offsets_of_topics_that_were_deleted_while_nobody_led_go_with_the_next_sweep()
     world.commit_as(9, &request("a", "u", &[2]));
     world.written();
     // A shard that still loads hears of changes and does nothing.
-    world.shard = Shard::loading();
+    world.owner.runtime.discard();
     world.remove(1);
     world.create("t", 3);
     world.fail_over();
@@ -142,7 +142,7 @@ fn offsets_of_partitions_that_restored_metadata_lack_go_even_if_the_partition_is
     world.change(&[partition(0).into()]);
     let at_election = world.image.clone();
     world.change(&[partition(1).into()]);
-    world.fail_over_with(|shard| shard.find_orphaned_offsets(&at_election));
+    world.fail_over_with(|shard| shard.finish_replay(&at_election));
     assert_eq!(world.fetch("g"), "t-0 = 4");
     world.pass(Duration::from_secs(1));
     assert_eq!(world.written(), "g: t-1 †");

@@ -25,11 +25,13 @@ use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchReque
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use types::{TopicId, Uuid};
 
-use crate::env::{Caller, Context, Now, Token};
+use crate::env::Caller;
 use crate::record::Record;
-use crate::request::{Answer, Request};
+use crate::request::{GroupResponse, Request};
+use crate::runtime::testing::TestRuntime;
+use crate::runtime::{CoordinatorTime, ShardContext};
 use crate::settings::Settings;
-use crate::shard::Shard;
+use crate::shard::GroupShard;
 
 /// Wall clock at the beginning.
 pub(super) const START_MS: i64 = 1_000_000_000;
@@ -37,7 +39,7 @@ pub(super) const START_MS: i64 = 1_000_000_000;
 pub(super) const DAY: Duration = Duration::from_hours(24);
 
 pub(super) struct World {
-    pub(super) shard: Shard,
+    pub(super) owner: TestRuntime<GroupShard>,
     pub(super) image: MetadataImage,
     pub(super) settings: Settings,
     pub(super) now: Duration,
@@ -54,7 +56,7 @@ impl World {
     /// With the topics `t` and `u`, of ids 1 and 2.
     pub(super) fn new() -> Self {
         let mut world = Self {
-            shard: Shard::loading(),
+            owner: TestRuntime::new(),
             image: MetadataImage::empty(),
             settings: Settings {
                 initial_rebalance_delay: Duration::ZERO,
@@ -78,19 +80,12 @@ impl World {
     }
 
     /// As [`World::fail_over`], with a step between the replay and the first request.
-    pub(super) fn fail_over_with(&mut self, on_replayed: impl FnOnce(&mut Shard)) {
-        let mut shard = Shard::loading();
-        for record in &self.log {
-            // What is read back is what was written down.
-            let (key, value) = record.encode().expect("short names");
-            let decoded = Record::decode(&key, value.as_ref()).expect("our own");
-            shard.replay(&decoded.expect("our own"));
-        }
-        let end = i64::try_from(self.log.len()).expect("short");
+    pub(super) fn fail_over_with(&mut self, on_replayed: impl FnOnce(&mut GroupShard)) {
+        self.owner.elect_another_leader();
+        let mut shard = self.owner.replayed(0, &self.image);
         on_replayed(&mut shard);
-        self.shard = shard;
-        let at = surroundings(self.now, &self.image, &self.settings);
-        self.shard.on_loaded(&at, end, end);
+        let at = context(self.now, &self.image, &self.settings);
+        self.owner.install(&at, shard);
     }
 
     pub(super) fn create(&mut self, name: &str, id: u8) {
@@ -115,40 +110,42 @@ impl World {
     }
 
     fn on_delta(&mut self, delta: &Delta) {
-        let at = surroundings(self.now, &self.image, &self.settings);
-        let records = self.shard.on_image(&at, delta);
-        self.append(records);
+        let at = context(self.now, &self.image, &self.settings);
+        self.owner
+            .run(&at, |runtime, log, cx| runtime.on_metadata(log, cx, delta));
+        self.commit_appended();
     }
 
-    fn append(&mut self, records: Vec<Record>) {
-        if records.is_empty() {
-            return;
+    /// Commits the records of the last step, and returns their number.
+    fn commit_appended(&mut self) -> usize {
+        let at = context(self.now, &self.image, &self.settings);
+        self.owner.commit_all(&at);
+        let appended = &self.owner.partition.log[self.log.len()..];
+        for (key, value) in appended {
+            let decoded = Record::decode(key, value.as_ref()).expect("our own");
+            self.log.push(decoded.expect("our own"));
         }
-        self.log.extend(records.iter().cloned());
-        let end = i64::try_from(self.log.len()).expect("short");
-        let at = surroundings(self.now, &self.image, &self.settings);
-        self.shard.on_appended(&records, end);
-        self.shard.on_high_watermark(&at, end);
+        appended.len()
     }
 
     /// Lets time pass and fires what falls due. Returns how many records the longest step wrote.
     pub(super) fn pass(&mut self, time: Duration) -> usize {
         let until = self.now + time;
         let mut most = 0;
-        while let Some(next) = self.shard.next_deadline().filter(|at| *at <= until) {
+        while let Some(next) = self.owner.runtime.next_deadline().filter(|at| *at <= until) {
             self.now = self.now.max(next);
-            let at = surroundings(self.now, &self.image, &self.settings);
-            let records = self.shard.on_time(&at);
-            most = most.max(records.len());
-            self.append(records);
+            let at = context(self.now, &self.image, &self.settings);
+            self.owner
+                .run(&at, |runtime, log, cx| runtime.on_timer(log, cx));
+            most = most.max(self.commit_appended());
         }
         self.now = until;
         most
     }
 
-    pub(super) fn ask(&mut self, version: i16, request: &Request) -> Answer {
+    pub(super) fn ask(&mut self, version: i16, request: &Request) -> GroupResponse {
         self.asked += 1;
-        let token = Token(self.asked);
+        let token = self.asked;
         let caller = Caller {
             client_id: "c".into(),
             client_host: "/10.0.0.1".into(),
@@ -156,17 +153,22 @@ impl World {
             fresh_id: Uuid::from_bytes(u128::from(self.asked).to_be_bytes()),
             topic_filter: None,
         };
-        let at = surroundings(self.now, &self.image, &self.settings);
-        let records = self.shard.handle(&at, &caller, token, request);
-        self.append(records);
+        let at = context(self.now, &self.image, &self.settings);
+        let handled = self.owner.run(&at, |runtime, log, cx| {
+            runtime.handle(log, cx, (&caller, request), token)
+        });
+        if let Err(code) = handled {
+            return request.rejected(code);
+        }
+        self.commit_appended();
         loop {
-            let ready = self.shard.take_ready();
-            if let Some((_, answer)) = ready.into_iter().find(|(of, _)| *of == token) {
-                return answer;
+            let ready = std::mem::take(&mut self.owner.responses);
+            if let Some((_, response)) = ready.into_iter().find(|(of, _)| *of == token) {
+                return response.expect("the shard is loaded");
             }
             // A join waits for the end of its phase.
             assert!(
-                self.shard.next_deadline().is_some(),
+                self.owner.runtime.next_deadline().is_some(),
                 "no answer to {request:?}"
             );
             self.pass(Duration::from_millis(1));
@@ -187,7 +189,7 @@ impl World {
     }
 
     pub(super) fn commit_as(&mut self, version: i16, request: &OffsetCommitRequest) -> String {
-        let Answer::OffsetCommit(answer) =
+        let GroupResponse::OffsetCommit(answer) =
             self.ask(version, &Request::OffsetCommit(request.clone()))
         else {
             panic!("not an answer to a commit");
@@ -233,7 +235,7 @@ impl World {
             group: group.clone(),
             require_stable: true,
         };
-        let Answer::OffsetFetch(answer) = self.ask(10, &request) else {
+        let GroupResponse::OffsetFetch(answer) = self.ask(10, &request) else {
             panic!("not an answer to a fetch");
         };
         if answer.error_code != 0 {
@@ -262,7 +264,8 @@ impl World {
                 partitions: indexes.iter().map(partition).collect(),
             }],
         };
-        let Answer::OffsetDelete(answer) = self.ask(0, &Request::OffsetDelete(request)) else {
+        let GroupResponse::OffsetDelete(answer) = self.ask(0, &Request::OffsetDelete(request))
+        else {
             panic!("not an answer to a deletion");
         };
         if answer.error_code != 0 {
@@ -281,21 +284,26 @@ impl World {
     /// The code of the answer.
     pub(super) fn delete(&mut self, group: &str) -> i16 {
         match self.ask(2, &Request::Delete(group.into())) {
-            Answer::Delete(code) => code.to_wire(),
+            GroupResponse::Delete(code) => code.to_wire(),
             other => panic!("not an answer to a deletion: {other:?}"),
         }
     }
 
     pub(super) fn describe(&mut self, group: &str) -> DescribedGroup {
         match self.ask(6, &Request::Describe(group.into())) {
-            Answer::Describe(answer) => answer,
+            GroupResponse::Describe(answer) => answer,
             other => panic!("not a description: {other:?}"),
         }
     }
 
     /// `id state type`, one a line.
     pub(super) fn list(&self) -> String {
-        let listed = self.shard.list(&ListGroupsRequest::default());
+        let listed = self
+            .owner
+            .runtime
+            .active_shard()
+            .expect("loaded")
+            .list(&ListGroupsRequest::default());
         let lines = listed.iter().map(|it| {
             let protocol_type = &it.protocol_type;
             format!(
@@ -326,7 +334,7 @@ impl World {
             }],
             ..JoinGroupRequest::default()
         };
-        let Answer::Join(joined) = self.ask(3, &Request::Join(join)) else {
+        let GroupResponse::Join(joined) = self.ask(3, &Request::Join(join)) else {
             panic!("not an answer to a join");
         };
         assert_eq!(joined.error_code, 0);
@@ -340,7 +348,7 @@ impl World {
             }],
             ..SyncGroupRequest::default()
         };
-        let Answer::Sync(synced) = self.ask(3, &Request::Sync(sync)) else {
+        let GroupResponse::Sync(synced) = self.ask(3, &Request::Sync(sync)) else {
             panic!("not an answer to a sync");
         };
         assert_eq!(synced.error_code, 0);
@@ -381,14 +389,14 @@ pub(super) fn request(group: &str, topic: &str, offsets: &[i64]) -> OffsetCommit
     }
 }
 
-fn surroundings<'a>(
+fn context<'a>(
     now: Duration,
     image: &'a MetadataImage,
     settings: &'a Settings,
-) -> Context<'a> {
+) -> ShardContext<'a, Settings> {
     let elapsed_ms = i64::try_from(now.as_millis()).expect("not that long");
-    Context {
-        now: Now {
+    ShardContext {
+        now: CoordinatorTime {
             monotonic: now,
             wall_ms: START_MS + elapsed_ms,
         },

@@ -3,20 +3,24 @@
 use super::*;
 
 const FIRST: ProducerIdAndEpoch = producer(1, 0);
-const FENCED: Answer = Answer::Refused(ErrorCode::ProducerFenced);
-const INVALID: Answer = Answer::Refused(ErrorCode::InvalidTxnState);
+const FENCED: TransactionResponse = TransactionResponse::Refused(ErrorCode::ProducerFenced);
+const INVALID: TransactionResponse = TransactionResponse::Refused(ErrorCode::InvalidTxnState);
 const LAST: i16 = i16::MAX - 1;
 
 /// Producer 1 has an open transaction in its last epoch.
 fn in_last_epoch(level: i32) -> Scene {
     let mut scene = Scene::open(level);
-    let mut transaction = scene.shard.table().expect("loaded").get(ID).cloned();
+    let mut transaction = scene.table().get(ID).cloned();
     transaction.as_mut().expect("known").producer = producer(1, LAST);
     let record = Record {
         id: ID.into(),
         transaction,
     };
-    scene.broker.log.push(record.encode(2).expect("short"));
+    scene
+        .owner
+        .partition
+        .log
+        .push(record.encode(2).expect("short"));
     scene.fail_over();
     scene.commit_all();
     scene
@@ -63,7 +67,7 @@ fn a_fenced_producer_does_not_take_the_commit_of_its_successor_for_its_own() {
     scene.call(Request::End {
         producer: successor,
         outcome: Commit,
-        protocol: Protocol::First,
+        protocol: TransactionVersion::V1,
     });
     assert_eq!(scene.call(end(FIRST, Commit)), FENCED);
 }
@@ -97,7 +101,7 @@ fn end_of_the_first_protocol_keeps_the_epoch() {
     let end = |outcome| Request::End {
         producer: FIRST,
         outcome,
-        protocol: Protocol::First,
+        protocol: TransactionVersion::V1,
     };
     let mut scene = Scene::new(0);
     scene.call(init(None));
@@ -117,7 +121,10 @@ fn after_a_timeout_only_the_second_protocol_lets_the_producer_go_on() {
         let mut scene = Scene::open(level);
         scene.pass(TIMEOUT_MS);
         scene.settle();
-        assert!(matches!(scene.call(end(FIRST, Commit)), Answer::Refused(_)));
+        assert!(matches!(
+            scene.call(end(FIRST, Commit)),
+            TransactionResponse::Refused(_)
+        ));
         assert_eq!(scene.call(init(Some(FIRST))), answer);
     }
 }
@@ -125,16 +132,19 @@ fn after_a_timeout_only_the_second_protocol_lets_the_producer_go_on() {
 #[test]
 fn the_last_epoch_ends_with_a_new_id_which_the_next_coordinator_knows() {
     let mut scene = in_last_epoch(2);
-    scene.broker.lacks_ids = true;
+    scene.broker().lacks_ids = true;
     scene.ask(end(producer(1, LAST), Commit));
-    scene.broker.lacks_ids = false;
+    scene.broker().lacks_ids = false;
     scene.pass(10);
     scene.commit_all();
     assert_eq!(scene.answers(), [is(2, 0)]);
     scene.fail_over();
     assert_eq!(scene.settle()[0].marker.producer, producer(1, i16::MAX));
     assert_eq!(scene.call(end(producer(1, LAST), Commit)), is(2, 0));
-    assert_eq!(scene.call(add(producer(2, 0), &[0])), Answer::Added);
+    assert_eq!(
+        scene.call(add(producer(2, 0), &[0])),
+        TransactionResponse::Added
+    );
 }
 
 #[test]
@@ -143,12 +153,12 @@ fn the_epoch_of_the_last_markers_is_never_a_producers() {
     assert_eq!(scene.call(init(None)), is(2, 0));
 
     let mut scene = in_last_epoch(2);
-    scene.broker.lacks_ids = true;
+    scene.broker().lacks_ids = true;
     scene.pass(TIMEOUT_MS);
     scene.settle();
     assert_eq!(scene.call(end(producer(1, LAST), Abort)), FENCED);
     assert_eq!(scene.call(add(producer(1, i16::MAX), &[0])), FENCED);
-    scene.broker.lacks_ids = false;
+    scene.broker().lacks_ids = false;
     assert_eq!(scene.call(init(Some(producer(1, LAST)))), is(2, 0));
     scene.fail_over();
     assert_eq!(scene.call(init(Some(producer(1, LAST)))), is(2, 0));
@@ -164,7 +174,7 @@ fn a_timeout_out_of_range_is_refused() {
         });
         assert_eq!(
             answer,
-            Answer::Refused(ErrorCode::InvalidTransactionTimeout)
+            TransactionResponse::Refused(ErrorCode::InvalidTransactionTimeout)
         );
     }
 }

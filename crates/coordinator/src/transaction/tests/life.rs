@@ -9,10 +9,10 @@ fn neither_answer_nor_marker_leaves_before_the_outcome_is_committed() {
     let mut scene = Scene::open(2);
     scene.ask(end(FIRST, Commit));
     scene.ask(end(FIRST, Commit));
-    assert!(scene.broker.answers.is_empty() && scene.broker.sent.is_empty());
+    assert!(scene.owner.responses.is_empty() && scene.broker().sent.is_empty());
     scene.commit_all();
     assert_eq!(scene.answers(), [is(1, 1), is(1, 1)]);
-    let sent = scene.broker.sent.iter();
+    let sent = scene.broker().sent.clone().into_iter();
     let sent: Vec<_> = sent
         .map(|it| (it.leader.0, it.marker.producer, it.marker.bumps_epoch))
         .collect();
@@ -28,11 +28,14 @@ fn a_partition_is_not_confirmed_before_it_is_committed_that_it_was_added() {
         producer: FIRST,
         partitions: partitions(&[0, 1]),
     });
-    assert!(scene.broker.answers.is_empty());
+    assert!(scene.owner.responses.is_empty());
     scene.commit_all();
     assert_eq!(
         scene.answers(),
-        [Answer::Added, Answer::Verified(vec![true, false])]
+        [
+            TransactionResponse::Added,
+            TransactionResponse::Verified(vec![true, false])
+        ]
     );
 }
 
@@ -44,16 +47,19 @@ fn the_next_transaction_waits_for_the_last_marker_and_shares_one_batch_with_comp
     scene.answers();
     scene.ask(add(producer(1, 1), &[0]));
     scene.ask(add(producer(1, 1), &[1]));
-    let first = scene.broker.sent.remove(0);
+    let first = scene.broker().sent.remove(0);
     scene.answer_markers(&first, ErrorCode::None);
     assert_eq!(scene.logged().len(), 3);
     scene.settle();
-    assert_eq!(scene.answers(), [Answer::Added, Answer::Added]);
+    assert_eq!(
+        scene.answers(),
+        [TransactionResponse::Added, TransactionResponse::Added]
+    );
     assert_eq!(
         scene.logged()[2..],
         ["PrepareCommit", "CompleteCommit", "Ongoing"]
     );
-    assert_eq!(scene.broker.batch_count, 4);
+    assert_eq!(scene.owner.partition.batch_count, 4);
 }
 
 #[test]
@@ -62,11 +68,13 @@ fn a_request_that_waits_too_long_is_refused_as_in_kafka() {
     scene.ask(init(None));
     scene.commit_all();
     scene.pass(999);
-    assert!(scene.broker.answers.is_empty());
+    assert!(scene.owner.responses.is_empty());
     scene.pass(1);
     assert_eq!(
         scene.answers(),
-        [Answer::Refused(ErrorCode::ConcurrentTransactions)]
+        [TransactionResponse::Refused(
+            ErrorCode::ConcurrentTransactions
+        )]
     );
 }
 
@@ -80,8 +88,8 @@ fn the_next_coordinator_completes_what_was_prepared_once_it_is_committed() {
         ErrorCode::NotCoordinator,
         ErrorCode::CoordinatorLoadInProgress,
     ];
-    assert_eq!(scene.answers(), codes.map(Answer::Refused));
-    assert!(scene.broker.sent.is_empty());
+    assert_eq!(scene.answers(), codes.map(TransactionResponse::Refused));
+    assert!(scene.broker().sent.is_empty());
     let sent = scene.settle();
     assert_eq!(sent.len(), 2);
     assert_eq!(
@@ -102,8 +110,9 @@ fn a_coordinator_that_skips_a_leader_epoch_sends_its_markers_with_the_current_on
     scene.ask(end(FIRST, Commit));
     scene.commit_all();
     // Another broker has written the markers in epoch 1. This one goes from epoch 0 to 2 without resigning.
-    scene.broker.epoch = 2;
-    for markers in std::mem::take(&mut scene.broker.sent) {
+    scene.owner.partition.epoch = 2;
+    let sent = std::mem::take(&mut scene.broker().sent);
+    for markers in sent {
         scene.answer_markers(&markers, ErrorCode::TransactionCoordinatorFenced);
     }
     scene.pass(5);
@@ -119,15 +128,14 @@ fn markers_follow_their_partition_and_only_the_newest_sending_counts() {
     let mut scene = Scene::open(2);
     scene.ask(end(FIRST, Abort));
     scene.commit_all();
-    let [of_0, of_1] = std::mem::take(&mut scene.broker.sent)
+    let [of_0, of_1] = std::mem::take(&mut scene.broker().sent)
         .try_into()
         .expect("two");
     scene.answer_markers(&of_0, ErrorCode::NotEnoughReplicas);
-    assert!(scene.broker.sent.is_empty());
+    assert!(scene.broker().sent.is_empty());
     scene.pass(5);
     assert_eq!(scene.settle()[0].partitions, partitions(&[0]));
-    scene.image = image(2, &[Some(0), Some(0)]);
-    scene.visit(|shard, broker, at| shard.on_topics(broker, at));
+    scene.change_leaders(&[Some(0), Some(0)]);
     scene.answer_markers(&of_1, ErrorCode::None);
     scene.pass(100);
     assert_eq!(scene.logged().last(), Some(&"PrepareAbort"));
@@ -139,12 +147,11 @@ fn markers_follow_their_partition_and_only_the_newest_sending_counts() {
 #[test]
 fn a_partition_without_a_leader_is_waited_for_until_it_is_deleted() {
     let mut scene = Scene::open(2);
-    scene.image = image(2, &[Some(0), None]);
+    scene.image = image(2, &[Some(0), None]).0;
     scene.call(end(FIRST, Commit));
     scene.pass(10_000);
     assert_eq!(scene.logged().last(), Some(&"PrepareCommit"));
-    scene.image = image(2, &[Some(0)]);
-    scene.visit(|shard, broker, at| shard.on_topics(broker, at));
+    scene.change_leaders(&[Some(0)]);
     scene.pass(100);
     assert_eq!(scene.logged().last(), Some(&"CompleteCommit"));
 }
@@ -159,9 +166,9 @@ fn a_timeout_counts_from_the_first_partition_also_for_the_next_coordinator() {
     scene.call(add(FIRST, &[1]));
     scene.fail_over();
     scene.pass(TIMEOUT_MS / 2 - 1);
-    assert!(scene.broker.timed_out.is_empty());
+    assert!(scene.broker().timed_out.is_empty());
     scene.pass(1);
-    assert_eq!(scene.broker.timed_out, [ID]);
+    assert_eq!(scene.broker().timed_out, [ID]);
     let marker = scene.settle()[0].marker;
     assert_eq!(
         (marker.producer, marker.end.outcome),
@@ -172,17 +179,17 @@ fn a_timeout_counts_from_the_first_partition_also_for_the_next_coordinator() {
 #[test]
 fn nothing_is_decided_while_nothing_can_be_written_and_all_of_it_afterwards() {
     let mut scene = Scene::open(2);
-    scene.broker.refusal = Some(Refusal::CannotWrite);
-    let unavailable = Answer::Refused(ErrorCode::CoordinatorNotAvailable);
+    scene.owner.partition.writable = Err(ErrorCode::CoordinatorNotAvailable);
+    let unavailable = TransactionResponse::Refused(ErrorCode::CoordinatorNotAvailable);
     assert_eq!(scene.call(end(FIRST, Commit)), unavailable);
     scene.pass(TIMEOUT_MS);
-    scene.broker.refusal = None;
+    scene.owner.partition.writable = Ok(());
     scene.pass(200);
     scene.settle();
-    scene.broker.refusal = Some(Refusal::CannotWrite);
+    scene.owner.partition.writable = Err(ErrorCode::CoordinatorNotAvailable);
     scene.pass(1000);
     assert_eq!(scene.logged().last(), Some(&"PrepareAbort"));
-    scene.broker.refusal = None;
+    scene.owner.partition.writable = Ok(());
     scene.pass(200);
     assert_eq!(scene.logged().last(), Some(&"CompleteAbort"));
 }
@@ -190,13 +197,13 @@ fn nothing_is_decided_while_nothing_can_be_written_and_all_of_it_afterwards() {
 #[test]
 fn an_epoch_that_could_not_be_written_is_forgotten() {
     let mut scene = Scene::open(2);
-    scene.broker.appends_fail = true;
+    scene.owner.partition.appends_fail = true;
     assert_eq!(
         scene.call(init(None)),
-        Answer::Refused(ErrorCode::NotCoordinator)
+        TransactionResponse::Refused(ErrorCode::NotCoordinator)
     );
-    assert_eq!(scene.broker.load_count, 1);
-    scene.broker.appends_fail = false;
+    assert_eq!(scene.owner.partition.loads.len(), 1);
+    scene.owner.partition.appends_fail = false;
     scene.load();
     assert_eq!(scene.call(end(FIRST, Commit)), is(1, 1));
 }
@@ -204,37 +211,39 @@ fn an_epoch_that_could_not_be_written_is_forgotten() {
 #[test]
 fn a_coordinator_that_may_be_deposed_answers_only_through_its_followers() {
     let mut scene = Scene::open(2);
-    scene.broker.is_cut_off = true;
+    scene.owner.partition.has_lease = false;
     // An operator who is told that nothing is open would abort what the next coordinator has begun.
     assert_eq!(
         scene.call(Request::Describe),
-        Answer::Refused(ErrorCode::CoordinatorNotAvailable)
+        TransactionResponse::Refused(ErrorCode::CoordinatorNotAvailable)
     );
     scene.ask(add(producer(1, 7), &[0]));
-    assert!(scene.broker.answers.is_empty());
+    assert!(scene.owner.responses.is_empty());
     scene.pass(5000);
     assert_eq!(
         scene.answers(),
-        [Answer::Refused(ErrorCode::CoordinatorNotAvailable)]
+        [TransactionResponse::Refused(
+            ErrorCode::CoordinatorNotAvailable
+        )]
     );
-    assert_eq!(scene.call(add(FIRST, &[0])), Answer::Added);
+    assert_eq!(scene.call(add(FIRST, &[0])), TransactionResponse::Added);
 }
 
 #[test]
 fn an_id_expires_unless_its_transaction_is_open_and_costs_no_wakeup_before() {
     let mut scene = Scene::open(2);
-    assert_eq!(scene.due, Some(scene.now + Duration::from_mins(1)));
+    assert_eq!(scene.due(), Some(scene.now + Duration::from_mins(1)));
     scene.call(end(FIRST, Commit));
     scene.pass(3_599_999);
     assert!(matches!(
         scene.call(Request::Describe),
-        Answer::Described(_)
+        TransactionResponse::Described(_)
     ));
     scene.pass(1);
-    let unknown = Answer::Refused(ErrorCode::InvalidProducerIdMapping);
+    let unknown = TransactionResponse::Refused(ErrorCode::InvalidProducerIdMapping);
     assert_eq!(scene.call(add(producer(1, 1), &[0])), unknown);
     assert_eq!(
-        (scene.logged().last(), scene.due),
+        (scene.logged().last(), scene.due()),
         (Some(&"tombstone"), None)
     );
 }

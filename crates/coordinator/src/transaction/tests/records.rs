@@ -26,7 +26,7 @@ proptest! {
     #[test]
     fn the_next_coordinator_knows_what_this_one_knew(steps in steps()) {
         let mut scene = Scene::open(2);
-        let known = |scene: &Scene| scene.shard.table().expect("loaded").get(ID).cloned().expect("known");
+        let known = |scene: &Scene| scene.table().get(ID).cloned().expect("known");
         for step in steps {
             let producer = known(&scene).producer;
             match step {
@@ -35,7 +35,7 @@ proptest! {
                 Step::End(commits, is_second) => scene.ask(Request::End {
                     producer,
                     outcome: if commits { Commit } else { Abort },
-                    protocol: if is_second { Protocol::Second } else { Protocol::First },
+                    protocol: if is_second { TransactionVersion::V2 } else { TransactionVersion::V1 },
                 }),
                 Step::TimeOut => scene.pass(TIMEOUT_MS),
             }
@@ -53,7 +53,7 @@ proptest! {
 fn level_0_writes_the_plain_form() {
     let mut scene = Scene::new(0);
     scene.call(init(None));
-    let (key, value) = &scene.broker.log[0];
+    let (key, value) = &scene.owner.partition.log[0];
     assert_eq!(&key[..], b"\0\0\0\x02id");
     let fields: [&[u8]; 8] = [
         &[0, 0],

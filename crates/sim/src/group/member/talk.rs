@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::group::member::{
     Request as Said, Response, Step, TopicFacts, Topics, is_about_coordinator,
 };
-use coordinator::{Answer, Request};
+use coordinator::{GroupResponse, Request};
 use types::{ErrorCode, NodeId, Uuid};
 
 use super::{Asked, PATIENCE, PATIENCE_WITH_OTHERS, What};
@@ -126,7 +126,7 @@ impl World {
     }
 
     /// An answer of a group arrived at a member, which may have given it up.
-    pub fn on_group_answer(&mut self, client: NodeId, number: u64, answer: Answer) {
+    pub fn on_group_answer(&mut self, client: NodeId, number: u64, answer: GroupResponse) {
         let member_number = crate::client::client_of(client);
         let now = self.now;
         let Some(member) = self.groups.members.get_mut(&member_number) else {
@@ -149,7 +149,7 @@ impl World {
                     offset,
                     epoch,
                 },
-                Answer::OffsetCommit(answer),
+                GroupResponse::OffsetCommit(answer),
             ) => {
                 let code = answer
                     .topics
@@ -162,7 +162,7 @@ impl World {
                     member.machine.on_disowned(now, &asked.identity);
                 }
             }
-            (What::Fetch { partition, floor }, Answer::OffsetFetch(answer)) => {
+            (What::Fetch { partition, floor }, GroupResponse::OffsetFetch(answer)) => {
                 let topic = answer.topics.first();
                 let found = topic.and_then(|topic| topic.partitions.first());
                 if let Some(found) = found.filter(|_| answer.error_code == 0) {
@@ -173,8 +173,8 @@ impl World {
             }
             (What::Membership, answer) => {
                 self.member(member_number).group_life = asked.group_life;
-                let (code, is_sync) = (code_of(&answer), matches!(answer, Answer::Sync(_)));
-                if let Answer::ConsumerHeartbeat(answer) = &answer
+                let (code, is_sync) = (code_of(&answer), matches!(answer, GroupResponse::Sync(_)));
+                if let GroupResponse::ConsumerHeartbeat(answer) = &answer
                     && let Some(assignment) = answer.assignment.as_ref().filter(|_| code == 0)
                 {
                     let topics = assignment.topic_partitions.iter();
@@ -201,22 +201,22 @@ impl World {
 }
 
 /// Whether the answer says to look for another coordinator.
-fn is_elsewhere(answer: &Answer) -> bool {
+fn is_elsewhere(answer: &GroupResponse) -> bool {
     matches!(
         ErrorCode::from_wire(code_of(answer)),
         Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable)
     )
 }
 
-fn code_of(answer: &Answer) -> i16 {
+fn code_of(answer: &GroupResponse) -> i16 {
     match answer {
-        Answer::Join(answer) => answer.error_code,
-        Answer::Sync(answer) => answer.error_code,
-        Answer::Heartbeat(answer) => answer.error_code,
-        Answer::Leave(answer) => answer.error_code,
-        Answer::ConsumerHeartbeat(answer) => answer.error_code,
-        Answer::OffsetFetch(answer) => answer.error_code,
-        Answer::OffsetCommit(answer) => {
+        GroupResponse::Join(answer) => answer.error_code,
+        GroupResponse::Sync(answer) => answer.error_code,
+        GroupResponse::Heartbeat(answer) => answer.error_code,
+        GroupResponse::Leave(answer) => answer.error_code,
+        GroupResponse::ConsumerHeartbeat(answer) => answer.error_code,
+        GroupResponse::OffsetFetch(answer) => answer.error_code,
+        GroupResponse::OffsetCommit(answer) => {
             let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
             partitions
                 .map(|partition| partition.error_code)
@@ -243,13 +243,13 @@ pub(super) fn question(said: Said) -> (i16, Request) {
 }
 
 /// What the group says, as the member hears it.
-fn response(answer: Answer) -> Option<Response> {
+fn response(answer: GroupResponse) -> Option<Response> {
     Some(match answer {
-        Answer::Join(answer) => Response::Join(answer),
-        Answer::Sync(answer) => Response::Sync(answer),
-        Answer::Heartbeat(answer) => Response::Heartbeat(answer),
-        Answer::Leave(answer) => Response::Leave(answer),
-        Answer::ConsumerHeartbeat(answer) => Response::Modern(answer),
+        GroupResponse::Join(answer) => Response::Join(answer),
+        GroupResponse::Sync(answer) => Response::Sync(answer),
+        GroupResponse::Heartbeat(answer) => Response::Heartbeat(answer),
+        GroupResponse::Leave(answer) => Response::Leave(answer),
+        GroupResponse::ConsumerHeartbeat(answer) => Response::Modern(answer),
         _ => return None,
     })
 }

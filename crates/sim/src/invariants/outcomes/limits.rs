@@ -2,7 +2,7 @@
 //! epoch. They are dropped, as if their connection had been closed in time. A switch lets each kind through, and shows
 //! what it breaks.
 
-use coordinator::transaction::Protocol;
+use coordinator::transaction::TransactionVersion;
 use types::NodeId;
 
 use crate::invariants::ledger::Written;
@@ -15,7 +15,7 @@ impl World {
     #[must_use]
     pub fn is_late_end(&self, number: usize) -> bool {
         let transaction = &self.truth.ledger.transactions[number];
-        transaction.protocol == Protocol::First
+        transaction.protocol == TransactionVersion::V1
             && transaction.has_successor
             && !mutant::is(Glue::LateEndOfFirstProtocol)
     }
@@ -24,7 +24,7 @@ impl World {
     #[must_use]
     pub fn is_late_position(&self, number: usize) -> bool {
         let transaction = &self.truth.ledger.transactions[number];
-        transaction.protocol == Protocol::First
+        transaction.protocol == TransactionVersion::V1
             && transaction.asked.is_some()
             && !mutant::is(Glue::LateOffsetsOfFirstProtocol)
     }
@@ -36,7 +36,7 @@ impl World {
             return false;
         };
         let decided = &self.truth.ledger.transactions[write.transaction].decided;
-        if write.protocol != Protocol::First
+        if write.protocol != TransactionVersion::V1
             || !decided.contains(&(write.key, Written::Record(value)))
             || mutant::is(Glue::LateRecordOfFirstProtocol)
         {

@@ -1,6 +1,6 @@
 //! What a producer makes of the answers to its calls.
 
-use coordinator::transaction::{Answer, Protocol, Request};
+use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerIdAndEpoch};
 
@@ -30,7 +30,7 @@ impl World {
         };
         let code = match &reply {
             Reply::Codes(codes) => codes[0],
-            Reply::Coordinated(Answer::Refused(code)) => *code,
+            Reply::Coordinated(TransactionResponse::Refused(code)) => *code,
             _ => ErrorCode::None,
         };
         // By then every broker knows every topic, so this one was deleted.
@@ -42,12 +42,13 @@ impl World {
         let call = producer.pending.remove(index).call;
         say!(self, node_of(number), "hears {reply:?} to {call:?}");
         match (call, reply) {
-            (Call::Coordinate { request, .. }, Reply::Coordinated(Answer::Producer(next))) => {
-                match request {
-                    Request::End { outcome, .. } => self.on_ended(number, outcome, next),
-                    _ => self.on_initialised(number, next),
-                }
-            }
+            (
+                Call::Coordinate { request, .. },
+                Reply::Coordinated(TransactionResponse::Producer(next)),
+            ) => match request {
+                Request::End { outcome, .. } => self.on_ended(number, outcome, next),
+                _ => self.on_initialised(number, next),
+            },
             (Call::Position { .. }, Reply::Position(offset)) => {
                 self.producer(number).position = Some(offset.max(0));
             }
@@ -86,7 +87,7 @@ impl World {
         let Stage::Open(open) = std::mem::replace(&mut producer.stage, Stage::Idle) else {
             return;
         };
-        if producer.protocol == Some(Protocol::Second) {
+        if producer.protocol == Some(TransactionVersion::V2) {
             producer.current = Some(next);
             producer.sequences.clear();
         } else if open.has_failed {

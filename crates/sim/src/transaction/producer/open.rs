@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use coordinator::transaction::{Protocol, Request};
+use coordinator::transaction::{Request, TransactionVersion};
 use metadata::TopicImage;
 use protocol::records::Outcome;
 use types::{Offset, TopicPartition};
@@ -92,7 +92,7 @@ impl World {
             return self.end(number);
         }
         let new: Vec<Key> = round.difference(&open.added).copied().collect();
-        if protocol == Protocol::First && !new.is_empty() {
+        if protocol == TransactionVersion::V1 && !new.is_empty() {
             open.added.extend(&new);
             let name = |key: &Key| {
                 Some(TopicPartition::new(

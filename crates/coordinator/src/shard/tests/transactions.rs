@@ -10,11 +10,11 @@ const UNSTABLE: (i64, i16) = (-1, 88);
 const NONE: (i64, i16) = (-1, 0);
 
 impl Scene {
-    fn answer_to(&mut self, request: &Request) -> Answer {
+    fn answer_to(&mut self, request: &Request) -> GroupResponse {
         self.ask(0, request).expect("decided");
         self.commit_all();
-        self.log
-            .answers
+        self.owner
+            .responses
             .pop()
             .and_then(|it| it.1)
             .expect("answered")
@@ -30,7 +30,7 @@ impl Scene {
             Some(producer) => Request::TxnOffsetCommit { producer, commit },
             None => Request::OffsetCommit(commit),
         };
-        let Answer::OffsetCommit(answer) = self.answer_to(&request) else {
+        let GroupResponse::OffsetCommit(answer) = self.answer_to(&request) else {
             unreachable!()
         };
         answer.topics[0].partitions[0].error_code
@@ -45,12 +45,19 @@ impl Scene {
             },
             bumps_epoch: false,
         };
-        self.visit(|shard, log, _| {
-            shard.on_marker(marker, || {
-                log.markers.push((log.records.len(), marker));
-                Ok(log.end())
-            })
-        })
+        let mut written = Err(ErrorCode::NotLeaderOrFollower);
+        let end_offset = self.owner.partition.end() + 1;
+        self.run(|runtime, log, cx| {
+            runtime.execute(log, cx, |shard, step| {
+                shard.on_marker(step, marker, end_offset);
+                written = Ok(());
+                Ok(())
+            });
+            if written.is_ok() {
+                (log.markers).push((log.log.len(), marker.producer.id, outcome));
+            }
+        });
+        written
     }
 
     fn read(&mut self, require_stable: bool) -> (i64, i16) {
@@ -68,7 +75,7 @@ impl Scene {
             group,
             require_stable,
         };
-        let Answer::OffsetFetch(answer) = self.answer_to(&request) else {
+        let GroupResponse::OffsetFetch(answer) = self.answer_to(&request) else {
             unreachable!()
         };
         let partition = &answer.topics[0].partitions[0];
@@ -78,7 +85,7 @@ impl Scene {
     /// What is shown without and with `require_stable`. The next coordinator shows the same.
     fn shown(&mut self) -> [(i64, i16); 2] {
         let live = [self.read(false), self.read(true)];
-        self.visit(|shard, log, _| shard.forget(log));
+        self.owner.runtime.discard();
         self.load();
         assert_eq!([self.read(false), self.read(true)], live);
         live
@@ -121,7 +128,7 @@ fn a_deleted_group_does_not_come_back_with_a_transaction_that_was_open() {
     let mut scene = Scene::serving();
     scene.write(Some(1), 1);
     let deleted = scene.answer_to(&Request::Delete("g".into()));
-    assert_eq!(deleted, Answer::Delete(ErrorCode::None));
+    assert_eq!(deleted, GroupResponse::Delete(ErrorCode::None));
     scene.end(1, Commit).expect("written");
     assert_eq!(scene.shown(), [NONE; 2]);
 }
@@ -129,14 +136,17 @@ fn a_deleted_group_does_not_come_back_with_a_transaction_that_was_open() {
 #[test]
 fn a_producer_that_the_log_refuses_is_told_so_and_the_groups_go_on() {
     let mut scene = Scene::serving();
-    scene.log.appends_fail = true;
+    scene.owner.partition.appends_fail = true;
     assert_eq!(scene.write(Some(1), 1), 47);
-    assert_eq!((scene.log.load_count, scene.read(true)), (0, NONE));
+    assert_eq!(
+        (scene.owner.partition.loads.len(), scene.read(true)),
+        (0, NONE)
+    );
 }
 
 #[test]
 fn no_marker_is_written_behind_a_log_that_is_being_read() {
     let mut scene = Scene::new();
     assert_eq!(scene.end(1, Commit), Err(ErrorCode::NotLeaderOrFollower));
-    assert!(scene.log.markers.is_empty());
+    assert!(scene.owner.partition.markers.is_empty());
 }

@@ -1,4 +1,4 @@
-//! Which partition of `__consumer_offsets` keeps a group.
+//! Maps a group id to its partition of `__consumer_offsets`.
 //!
 //! ```text
 //!  as Kafka                        absolute value of the id's hash  ┐
@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The two differ for negative hashes alone, which half of all ids have. Those that one partition keeps now were all
-//! kept by one other partition before, see [`Places::former`].
+//! kept by one other partition before, see [`GroupPartitioner::former`].
 
 use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
@@ -14,16 +14,18 @@ use types::PartitionIndex;
 
 pub use types::OFFSETS_TOPIC;
 
-/// Where the groups of a cluster are kept.
+use crate::runtime::{java_hash, kafka_partition};
+
+/// Maps group ids to partitions by the rule that the cluster uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Places {
+pub struct GroupPartitioner {
     /// At least 1.
     partition_count: PartitionIndex,
-    rule: Rule,
+    rule: PartitioningRule,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rule {
+enum PartitioningRule {
     /// By the hash without its sign, as ever below level 3 of `raudal.version`.
     WithoutSign,
     /// As Kafka, but the topic is older than level 3: groups with a negative hash have moved.
@@ -32,18 +34,18 @@ enum Rule {
     Kafka,
 }
 
-impl Places {
-    /// Where groups are kept according to that image; `None` while the topic does not exist.
+impl GroupPartitioner {
+    /// The partitioner for that image, or `None` while the topic does not exist.
     #[must_use]
     pub fn of(image: &MetadataImage) -> Option<Self> {
         let topic = image.topic(OFFSETS_TOPIC)?;
         let partition_count = PartitionIndex::try_from(topic.partition_count()).ok()?;
         let rule = if RaudalVersion::placed_groups_as_kafka(topic) {
-            Rule::Kafka
+            PartitioningRule::Kafka
         } else if RaudalVersion::of(image).places_groups_as_kafka() {
-            Rule::Moved
+            PartitioningRule::Moved
         } else {
-            Rule::WithoutSign
+            PartitioningRule::WithoutSign
         };
         (partition_count > 0).then_some(Self {
             partition_count,
@@ -56,15 +58,15 @@ impl Places {
     pub fn partition_of(&self, group_id: &str) -> PartitionIndex {
         let hash = java_hash(group_id);
         match self.rule {
-            Rule::WithoutSign => self.without_sign(hash),
-            Rule::Moved | Rule::Kafka => self.absolute(hash),
+            PartitioningRule::WithoutSign => self.without_sign(hash),
+            PartitioningRule::Moved | PartitioningRule::Kafka => self.absolute(hash),
         }
     }
 
     /// Whether groups moved to other partitions when the cluster reached level 3.
     #[must_use]
     pub fn have_moved(&self) -> bool {
-        self.rule == Rule::Moved
+        self.rule == PartitioningRule::Moved
     }
 
     /// Whether another partition kept that group before.
@@ -91,28 +93,16 @@ impl Places {
     }
 
     fn absolute(&self, hash: i32) -> PartitionIndex {
-        as_kafka(hash, self.partition_count)
+        kafka_partition(hash, self.partition_count)
     }
-}
-
-/// The partition that Kafka chooses for a hash. The smallest number has no absolute value. Kafka takes 0 for it, and so
-/// does [`Places::without_sign`].
-pub(crate) fn as_kafka(hash: i32, partition_count: PartitionIndex) -> PartitionIndex {
-    hash.checked_abs().unwrap_or(0) % partition_count
-}
-
-/// Java's `String.hashCode`, which counts UTF-16 units.
-pub(crate) fn java_hash(text: &str) -> i32 {
-    let add = |hash: i32, unit: u16| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
-    text.encode_utf16().fold(0, add)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn places(partition_count: i32, rule: Rule) -> Places {
-        Places {
+    fn partitioner(partition_count: i32, rule: PartitioningRule) -> GroupPartitioner {
+        GroupPartitioner {
             partition_count,
             rule,
         }
@@ -130,7 +120,8 @@ mod tests {
     // Read off Apache Kafka and off Raudal's first release.
     #[test]
     fn groups_are_kept_where_kafka_keeps_them() {
-        let [kafka, former] = [Rule::Kafka, Rule::WithoutSign].map(|rule| places(50, rule));
+        let [kafka, former] = [PartitioningRule::Kafka, PartitioningRule::WithoutSign]
+            .map(|rule| partitioner(50, rule));
         for (group, in_kafka, in_first_release) in [
             ("my-group", 12, 36),
             ("orders", 31, 17),
@@ -151,8 +142,8 @@ mod tests {
     #[test]
     fn the_groups_that_moved_to_a_partition_come_from_one_other() {
         for partition_count in 1..60 {
-            let before = places(partition_count, Rule::WithoutSign);
-            let now = places(partition_count, Rule::Moved);
+            let before = partitioner(partition_count, PartitioningRule::WithoutSign);
+            let now = partitioner(partition_count, PartitioningRule::Moved);
             for group in (0..2_000).map(|n| format!("group-{n}")) {
                 let (from, to) = (before.partition_of(&group), now.partition_of(&group));
                 assert_eq!(now.has_moved(&group), from != to);

@@ -1,37 +1,37 @@
-//! What the batches of a coordinator's log say, entry by entry.
+//! Splits the batches of a coordinator's log into the entries that a shard replays.
 
 use bytes::Bytes;
 use protocol::records::{Batch, BatchError, ControlRecord, Outcome};
 use types::{Offset, ProducerId};
 
-/// The most that a batch may inflate to. Ours are not compressed; Kafka's may be.
+/// The largest decompressed batch. Raudal does not compress these batches, but Kafka may have.
 const BATCH_BYTES_MAX: usize = 100 * 1024 * 1024;
 
-/// One entry of the log. Keys and values are slices of everything that was read with them.
+/// One entry of the log. Keys and values are slices of the read buffer, and keep all of it in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Entry<'a> {
+pub enum ReplayEntry<'a> {
     /// A key and its value, `None` for a tombstone.
     Record(&'a Bytes, Option<&'a Bytes>),
-    /// The same in the producer's transaction: it counts if that is committed.
+    /// A record in the producer's transaction. It takes effect if the transaction commits.
     Pending(ProducerId, &'a Bytes, Option<&'a Bytes>),
     /// The end of the producer's transaction.
     Marker(ProducerId, Outcome),
 }
 
-/// Gives `act` each entry of the batch that does not lie below `from`.
+/// Calls `act` with each entry of the batch at or above the offset `from`.
 ///
 /// # Errors
-/// If the batch is damaged. Some of its entries may have been given.
+/// The batch is corrupt. `act` may have seen some of its entries.
 pub fn read_entries(
     batch: &Batch,
     from: Offset,
-    mut act: impl FnMut(Entry<'_>),
+    mut act: impl FnMut(ReplayEntry<'_>),
 ) -> Result<(), BatchError> {
     batch.check_crc()?;
     let header = &batch.header;
     if header.is_control() {
         if let Some(ControlRecord::EndTxn(marker)) = batch.control_record()? {
-            act(Entry::Marker(header.producer_id, marker.outcome));
+            act(ReplayEntry::Marker(header.producer_id, marker.outcome));
         }
         return Ok(());
     }
@@ -41,9 +41,10 @@ pub fn read_entries(
         let Some(key) = record.key.as_ref().filter(|_| offset >= from) else {
             continue;
         };
-        act(match header.is_transactional() {
-            true => Entry::Pending(header.producer_id, key, record.value.as_ref()),
-            false => Entry::Record(key, record.value.as_ref()),
+        act(if header.is_transactional() {
+            ReplayEntry::Pending(header.producer_id, key, record.value.as_ref())
+        } else {
+            ReplayEntry::Record(key, record.value.as_ref())
         });
     }
     Ok(())

@@ -1,0 +1,565 @@
+//! The group coordinator's shard: all groups whose ids hash to one partition of `__consumer_offsets`, and their offsets.
+//!
+//! Every event takes the same path:
+//!
+//! ```text
+//!  decide: the group's rules produce records and responses ─► write: append one batch, replay it, respond
+//! ```
+
+#[cfg(test)]
+mod tests;
+mod validation;
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::{Delta, MetadataImage};
+use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
+use protocol::records::Marker;
+use types::{ErrorCode, Offset, PartitionIndex, ProducerIdAndEpoch};
+
+use crate::env::{Call, Caller, Env, Out};
+use crate::group::Group;
+use crate::handover::Complete;
+use crate::offsets::{self, Offsets};
+use crate::partitioner::{GroupPartitioner, OFFSETS_TOPIC};
+use crate::record::{GroupId, Mode, Record};
+use crate::records::RecordError;
+use crate::request::{GroupResponse, Request};
+use crate::runtime::{
+    AppendFailed, CoordinatorShard, PartitionWriter, ReplayEntry, RequestId, ShardContext,
+    ShardStep,
+};
+use crate::settings::Settings;
+use crate::standing::Standing;
+use crate::timers::{TimerKey, TimerKind, Timers};
+use crate::{classic, consumer};
+
+/// The most timers that one step runs. The rest are left for the next step, which is due at once.
+const TIMERS_PER_STEP: usize = 64;
+
+/// The groups of one partition.
+#[derive(Debug)]
+pub struct GroupShard {
+    partition: PartitionIndex,
+    groups: BTreeMap<GroupId, Group>,
+    offsets: Offsets,
+    timers: Timers,
+    pause: Option<TimerPause>,
+    /// Topic changes that arrived while the partition was not writable.
+    postponed: Option<Delta>,
+    /// The partitioner at the time of the load, if it has moved groups between partitions: see [`crate::handover`].
+    moved_by: Option<GroupPartitioner>,
+    /// The partition whose moved groups have not been copied here completely.
+    pub(crate) awaited: Option<PartitionIndex>,
+    /// Copied records during a load. They take effect only if [`Complete`] follows.
+    copied: Vec<Record>,
+}
+
+/// Timers are paused while the partition is not writable, because members cannot be served then. Times are monotonic.
+#[derive(Clone, Copy, Debug)]
+struct TimerPause {
+    /// When the timers resume if the partition stays writable.
+    until: Duration,
+    /// When to check the partition again.
+    poll_at: Duration,
+}
+
+impl CoordinatorShard for GroupShard {
+    const TOPIC: &'static str = OFFSETS_TOPIC;
+
+    type Request<'a> = (&'a Caller, &'a Request);
+    type Response = GroupResponse;
+    type Action<'a> = Infallible;
+    type Settings = Settings;
+
+    fn partition_for(image: &MetadataImage, group_id: &str) -> Option<PartitionIndex> {
+        Some(GroupPartitioner::of(image)?.partition_of(group_id))
+    }
+
+    fn commit_timeout(settings: &Settings) -> Duration {
+        settings.commit_timeout
+    }
+
+    fn fail_response(response: GroupResponse, code: ErrorCode) -> GroupResponse {
+        response.into_failed(code)
+    }
+
+    fn new(partition: PartitionIndex, image: &MetadataImage) -> Self {
+        let moved_by = moving_partitioner(image);
+        Self {
+            partition,
+            groups: BTreeMap::new(),
+            offsets: Offsets::default(),
+            timers: Timers::default(),
+            pause: None,
+            postponed: None,
+            moved_by,
+            awaited: moved_by.and_then(|partitioner| partitioner.former(partition)),
+            copied: Vec::new(),
+        }
+    }
+
+    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), RecordError> {
+        match entry {
+            ReplayEntry::Record(key, _) if Complete::is_key(key) => {
+                self.awaited = None;
+                for record in std::mem::take(&mut self.copied) {
+                    self.apply(&record, Mode::Loading);
+                }
+            }
+            ReplayEntry::Record(key, value) => match Record::decode(key, value)? {
+                Some(record) if !self.owns(record.group()) => {}
+                Some(record) if self.awaits(record.group()) => self.copied.push(record),
+                Some(record) => self.apply(&record, Mode::Loading),
+                None => {}
+            },
+            ReplayEntry::Pending(producer, key, value) => {
+                let record = Record::decode(key, value)?;
+                if let Some(record) = record.filter(|record| self.owns(record.group())) {
+                    self.offsets.replay_pending(producer, &record);
+                }
+            }
+            ReplayEntry::Marker(producer, outcome) => {
+                self.offsets.replay_marker(producer, outcome);
+            }
+        }
+        Ok(())
+    }
+
+    /// Also marks the offsets of partitions that their topic does not have, which a restore of older metadata leaves
+    /// behind. They are deleted as soon as the shard is active, because a partition that is added again starts at 0.
+    fn finish_replay(&mut self, image: &MetadataImage) {
+        self.copied = Vec::new();
+        self.offsets.find_orphans(image);
+    }
+
+    fn needs_reload(&self, image: &MetadataImage) -> bool {
+        self.moved_by.is_some() != moving_partitioner(image).is_some()
+    }
+
+    fn on_active(&mut self, step: &mut ShardStep<'_, Self>) {
+        let out = self.decide(step, |state, env| {
+            for (id, group) in state.groups.iter_mut() {
+                group.on_loaded(id, env);
+            }
+            let mut deadline = env.now.monotonic;
+            if !state.offsets.has_orphans() {
+                deadline += env.settings.offsets_retention_check_interval;
+            }
+            env.timers.arm(offsets::sweep_timer(), deadline);
+        });
+        assert!(out.records.is_empty() && out.answers.is_empty());
+    }
+
+    fn validate(
+        active: Option<&Self>,
+        writer: &mut dyn PartitionWriter<Self>,
+        cx: &ShardContext<'_, Settings>,
+        (_, request): &Self::Request<'_>,
+    ) -> Result<(), ErrorCode> {
+        // A replaced leader would return stale offsets. Its commits need no lease, because the followers reject them.
+        // Without a controller, running members therefore carry on, and only new ones have to wait.
+        if matches!(request, Request::OffsetFetch { .. }) && !writer.has_leader_lease() {
+            return Err(ErrorCode::NotCoordinator);
+        }
+        if request.needs_group_id() && request.group_id().is_empty() {
+            return Err(ErrorCode::InvalidGroupId);
+        }
+        let Some(shard) = active else {
+            return Ok(());
+        };
+        shard.check_ownership(cx.image, request.group_id())?;
+        if request.may_append() {
+            writer.check_writable()?;
+        }
+        Ok(())
+    }
+
+    fn handle(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        token: RequestId,
+        (caller, request): Self::Request<'_>,
+    ) -> Result<(), AppendFailed> {
+        if request.written_bytes() > step.settings.batch_bytes_max {
+            step.respond_now(token, request.refused(ErrorCode::InvalidRequest));
+            return Ok(());
+        }
+        let out = self.decide(step, |state, env| {
+            let id = &state.group_id(request.group_id());
+            state.dispatch(&Call { id, caller, token }, env, request);
+        });
+        match request {
+            Request::TxnOffsetCommit { producer, .. } if !out.records.is_empty() => {
+                self.write_in_transaction(step, *producer, out);
+                Ok(())
+            }
+            _ => self.write(step, out),
+        }
+    }
+
+    fn on_metadata(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        delta: &Delta,
+    ) -> Result<(), AppendFailed> {
+        if self.postponed.is_none() && step.writer.check_writable().is_ok() {
+            return self.on_topics(step, delta);
+        }
+        self.postponed.get_or_insert_default().merge(delta.clone());
+        let (until, poll_at) = (step.now.monotonic, step.now.monotonic);
+        self.pause.get_or_insert(TimerPause { until, poll_at });
+        Ok(())
+    }
+
+    fn on_timer(&mut self, step: &mut ShardStep<'_, Self>) -> Result<(), AppendFailed> {
+        let now = step.now.monotonic;
+        let until = match step.writer.check_writable() {
+            Ok(()) => self
+                .pause
+                .map(|pause| pause.until)
+                .filter(|until| now < *until),
+            Err(_) => Some(now + step.settings.pause_grace),
+        };
+        let poll_at = now + step.settings.pause_poll_interval;
+        self.pause = until.map(|until| TimerPause { until, poll_at });
+        if self.is_paused() {
+            return Ok(());
+        }
+        if let Some(delta) = self.postponed.take() {
+            self.on_topics(step, &delta)?;
+        }
+        let out = self.decide(step, |state, env| {
+            for _ in 0..TIMERS_PER_STEP {
+                let Some(key) = env.timers.pop_due(now) else {
+                    break;
+                };
+                state.on_timer(&key, env);
+                // Matching one group's regular expressions may use up the time of a step.
+                if key.kind == TimerKind::Regex {
+                    break;
+                }
+            }
+        });
+        self.write(step, out)
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        let poll_at = self.pause.map(|pause| pause.poll_at);
+        poll_at.or_else(|| self.timers.next_deadline())
+    }
+
+    fn is_paused(&self) -> bool {
+        self.pause.is_some()
+    }
+}
+
+impl GroupShard {
+    /// Runs a decision, and returns the records and responses that it has produced.
+    fn decide(
+        &mut self,
+        step: &ShardStep<'_, Self>,
+        decide: impl FnOnce(&mut GroupState<'_>, &mut Env<'_>),
+    ) -> Out {
+        let mut out = Out::default();
+        let mut env = Env {
+            now: step.now,
+            image: step.image,
+            settings: step.settings,
+            timers: &mut self.timers,
+            out: &mut out,
+        };
+        let mut state = GroupState {
+            groups: &mut self.groups,
+            offsets: &mut self.offsets,
+        };
+        decide(&mut state, &mut env);
+        out
+    }
+
+    /// Appends a decision's records as one batch, applies them, and responds once they are committed.
+    fn write(&mut self, step: &mut ShardStep<'_, Self>, out: Out) -> Result<(), AppendFailed> {
+        let records = out.records.iter();
+        if !out.records.is_empty() {
+            step.append(
+                records.clone().map(Record::group),
+                records.clone().map(Record::encode),
+            )?;
+        }
+        records.for_each(|record| self.apply(record, Mode::Live));
+        for (group, id, response) in out.answers {
+            step.respond(&group, id, response);
+        }
+        Ok(())
+    }
+
+    /// Appends offsets inside the producer's transaction. Deciding them has changed no state, so a failure needs no reload.
+    fn write_in_transaction(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        producer: ProducerIdAndEpoch,
+        out: Out,
+    ) {
+        let mut records = out.records.iter().map(Record::encode);
+        let appended =
+            (step.writer).append_in_transaction(&mut records, producer, step.now.wall_ms);
+        if let Ok(end_offset) = appended {
+            for record in &out.records {
+                self.offsets.replay_pending(producer.id, record);
+                step.on_written(record.group(), end_offset);
+            }
+        }
+        for (group, id, response) in out.answers {
+            match appended {
+                Ok(_) => step.respond(&group, id, response),
+                Err(code) => step.respond_now(id, response.into_failed(code)),
+            }
+        }
+    }
+
+    /// Commits or aborts a transaction's offsets. Its marker was appended under the shard's lock and ends at
+    /// `end_offset` (exclusive).
+    pub fn on_marker(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        marker: Marker,
+        end_offset: Offset,
+    ) {
+        for group in self
+            .offsets
+            .replay_marker(marker.producer.id, marker.end.outcome)
+        {
+            step.on_written(&group, end_offset);
+        }
+    }
+
+    fn on_topics(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        delta: &Delta,
+    ) -> Result<(), AppendFailed> {
+        if !step.is_active || delta.topics.is_empty() {
+            return Ok(());
+        }
+        let out = self.decide(step, |state, env| {
+            state.offsets.on_topics(delta, env);
+            let changed = consumer::ChangedTopics::of(delta);
+            for (id, group) in state.groups.iter_mut() {
+                consumer::on_topics(group, id, env, &changed);
+            }
+        });
+        self.write(step, out)
+    }
+
+    fn apply(&mut self, record: &Record, mode: Mode) {
+        match record {
+            Record::OffsetCommit {
+                group,
+                topic,
+                partition,
+                value,
+            } => self
+                .offsets
+                .replay(group, topic, *partition, value.as_ref()),
+            Record::ClassicGroup { group, value } => {
+                with_group(&mut self.groups, group, |slot| {
+                    classic::replay(slot, group, value.as_ref(), mode);
+                });
+            }
+            Record::ConsumerGroup { group, part } => {
+                with_group(&mut self.groups, group, |slot| {
+                    consumer::replay(slot, group, part, mode);
+                });
+            }
+        }
+    }
+
+    /// Checks that this shard serves the group. The image may be newer than the one that routed the request here.
+    fn check_ownership(&self, image: &MetadataImage, group_id: &str) -> Result<(), ErrorCode> {
+        let current = moving_partitioner(image);
+        if current.is_some() != self.moved_by.is_some() {
+            return Err(ErrorCode::CoordinatorLoadInProgress);
+        }
+        if current.is_some_and(|partitioner| partitioner.partition_of(group_id) != self.partition) {
+            return Err(ErrorCode::NotCoordinator);
+        }
+        if self.awaits(group_id) {
+            return Err(ErrorCode::CoordinatorLoadInProgress);
+        }
+        Ok(())
+    }
+
+    /// False for a group whose records are in this log but that has moved to another partition.
+    fn owns(&self, group_id: &str) -> bool {
+        (self.moved_by)
+            .is_none_or(|partitioner| partitioner.partition_of(group_id) == self.partition)
+    }
+
+    /// Whether the group has moved here and is not copied yet.
+    pub(crate) fn awaits(&self, group_id: &str) -> bool {
+        self.awaited.is_some()
+            && self
+                .moved_by
+                .is_some_and(|partitioner| partitioner.has_moved(group_id))
+    }
+
+    /// The partition from which groups still have to be copied here.
+    #[must_use]
+    pub const fn awaited(&self) -> Option<PartitionIndex> {
+        self.awaited
+    }
+
+    /// Whether the shard was loaded without the groups that have moved away, and so writes no more records for them.
+    /// Once it is active, all their records are committed and may be copied.
+    #[must_use]
+    pub const fn has_released_moved_groups(&self) -> bool {
+        self.moved_by.is_some()
+    }
+
+    /// Whether [`GroupShard::list`] would miss groups that are still being copied here. Groups of a former partition
+    /// without a leader do not count, because those of any offline partition are left out.
+    #[must_use]
+    pub fn lacks_groups(&self, image: &MetadataImage) -> bool {
+        let former = || image.topic(OFFSETS_TOPIC)?.partition(self.awaited?);
+        self.needs_reload(image) || former().is_some_and(|partition| partition.is_online())
+    }
+
+    /// The groups that pass the filters. An empty filter passes all, and states and types are case-insensitive.
+    #[must_use]
+    pub fn list(&self, filters: &ListGroupsRequest) -> Vec<ListedGroup> {
+        let groups = self.groups.iter().filter_map(|(id, group)| {
+            let mut entry = group.list()?;
+            entry.group_id = id.as_ref().into();
+            Some(entry)
+        });
+        let ids = self.offsets.group_ids();
+        let without_group = ids.filter(|id| !self.groups.contains_key(*id));
+        let mut listed: Vec<ListedGroup> = groups
+            .chain(without_group.map(offsets::list_without_group))
+            .collect();
+        listed.retain(|entry| {
+            passes(&filters.states_filter, &entry.group_state)
+                && passes(&filters.types_filter, &entry.group_type)
+        });
+        listed
+    }
+
+    /// The state and offsets of the groups in [`GroupShard::list`], for metrics.
+    pub fn standings(&self) -> impl Iterator<Item = Standing<'_>> {
+        let groups = self.groups.iter();
+        let groups = groups.filter_map(|(id, group)| Some((id, group.standing()?)));
+        let ids = self.offsets.group_ids();
+        let without_group = ids.filter(|id| !self.groups.contains_key(*id));
+        let all = groups.chain(without_group.map(|id| (id, (offsets::EMPTY, 0))));
+        all.map(|(id, (state, member_count))| Standing {
+            id,
+            state,
+            member_count,
+            offsets: &self.offsets,
+        })
+    }
+}
+
+fn moving_partitioner(image: &MetadataImage) -> Option<GroupPartitioner> {
+    GroupPartitioner::of(image).filter(GroupPartitioner::have_moved)
+}
+
+/// What a decision may change besides timers: the groups, and the progress of offset expiration. Committed offsets
+/// change only by replay.
+struct GroupState<'a> {
+    groups: &'a mut BTreeMap<GroupId, Group>,
+    offsets: &'a mut Offsets,
+}
+
+impl GroupState<'_> {
+    fn group_id(&self, name: &str) -> GroupId {
+        match self.groups.get_key_value(name) {
+            Some((id, _)) => Arc::clone(id),
+            None => Arc::from(name),
+        }
+    }
+
+    fn dispatch(&mut self, call: &Call<'_>, env: &mut Env<'_>, request: &Request) {
+        let offsets = &*self.offsets;
+        with_group(self.groups, call.id, |group| match request {
+            Request::Join(request) if group.is_consumer() => {
+                consumer::classic_join(group, call, env, request);
+            }
+            Request::Join(request) => classic::join(group, call, env, request),
+            Request::Sync(request) if group.is_consumer() => {
+                consumer::classic_sync(group, call, env, request);
+            }
+            Request::Sync(request) => classic::sync(group, call, env, request),
+            Request::Heartbeat(request) if group.is_consumer() => {
+                consumer::classic_heartbeat(group, call, env, request);
+            }
+            Request::Heartbeat(request) => classic::heartbeat(group, call, env, request),
+            Request::Leave(request) if group.is_consumer() => {
+                consumer::classic_leave(group, call, env, request);
+            }
+            Request::Leave(request) => classic::leave(group, call, env, request),
+            Request::ConsumerHeartbeat(request) => consumer::heartbeat(group, call, env, request),
+            Request::OffsetCommit(request) => offsets.commit(group, call, env, request),
+            Request::TxnOffsetCommit { commit, .. } => {
+                offsets.commit_in_transaction(group, call, env, commit);
+            }
+            Request::OffsetFetch {
+                group: request,
+                require_stable,
+            } => offsets.fetch(group, call, env, request, *require_stable),
+            Request::OffsetDelete(request) => offsets.delete(group, call, env, request),
+            Request::Delete(_) => offsets.delete_group(group, call, env),
+            Request::Describe(_) => {
+                let response = if matches!(group, Group::Absent) && offsets.has_any(call.id) {
+                    offsets::describe_without_group(call.id)
+                } else {
+                    group.describe(call)
+                };
+                env.out
+                    .answer(call.id, call.token, GroupResponse::Describe(response));
+            }
+            Request::ConsumerDescribe(_) => {
+                let response = group.consumer_describe(call, env);
+                let response = GroupResponse::ConsumerDescribe(response);
+                env.out.answer(call.id, call.token, response);
+            }
+        });
+    }
+
+    fn on_timer(&mut self, key: &TimerKey, env: &mut Env<'_>) {
+        if key.kind == TimerKind::Expiration {
+            return self.offsets.sweep(self.groups, env);
+        }
+        with_group(self.groups, &key.group, |group| match group {
+            Group::Absent => {}
+            Group::Classic(_) => classic::on_time(group, key, env),
+            Group::Consumer(_) => consumer::on_time(group, key, env),
+        });
+    }
+}
+
+/// Calls `act` with the group, which may be absent, and removes the group if it is absent afterwards.
+fn with_group(groups: &mut BTreeMap<GroupId, Group>, id: &GroupId, act: impl FnOnce(&mut Group)) {
+    if let Some(group) = groups.get_mut(id) {
+        act(group);
+        if matches!(group, Group::Absent) {
+            groups.remove(id);
+        }
+        return;
+    }
+    let mut group = Group::Absent;
+    act(&mut group);
+    if !matches!(group, Group::Absent) {
+        groups.insert(Arc::clone(id), group);
+    }
+}
+
+fn passes(filter: &[protocol::Str], value: &str) -> bool {
+    filter.is_empty()
+        || filter
+            .iter()
+            .any(|wanted| wanted.eq_ignore_ascii_case(value))
+}

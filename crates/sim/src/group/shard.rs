@@ -1,0 +1,231 @@
+//! The group coordinator on a simulated broker.
+
+use std::time::Duration;
+
+use coordinator::{Caller, ConsumerPart, GroupResponse, GroupShard, Record, Request, Settings};
+use protocol::records::Marker;
+use storage::Admission;
+use types::{ErrorCode, NodeId, Offset};
+
+use super::OFFSETS;
+use crate::broker::Broker;
+use crate::client::client_of;
+use crate::coordinators::{ShardSlots, SimulatedShard};
+use crate::draw::ms;
+use crate::log::Batch;
+use crate::message::{Key, Message, Question};
+use crate::transaction::FIRST_READER;
+use crate::world::World;
+
+/// A client that waits for a group's response.
+#[derive(Debug)]
+pub(crate) struct GroupClient {
+    id: NodeId,
+    number: u64,
+    request: Box<Request>,
+}
+
+impl SimulatedShard for GroupShard {
+    type Client = GroupClient;
+    const TOPIC_NUMBER: u8 = OFFSETS;
+
+    fn shards(broker: &mut Broker) -> &mut ShardSlots<Self> {
+        &mut broker.groups.shards
+    }
+
+    fn settings(world: &World) -> Option<Settings> {
+        Some(Settings {
+            // A tenth of the product's, like all times of groups here.
+            pause_grace: ms(500),
+            pause_poll_interval: ms(20),
+            ..world.plan.groups.as_ref()?.settings.clone()
+        })
+    }
+
+    fn load_max(world: &World) -> Duration {
+        (world.plan.groups.as_ref()).map_or(Duration::ZERO, |plan| plan.load_max)
+    }
+
+    fn show(batch: &Batch) -> String {
+        show(&decode(batch))
+    }
+
+    fn on_appended(world: &mut World, key: Key, offset: Offset, value: u64, batch: &Batch) {
+        let records = decode(batch);
+        for record in &records {
+            world.note_appended(key, offset, value, record);
+        }
+        if let Some(group) = ended(&records) {
+            world.truth.owners.on_ended(group);
+        }
+    }
+
+    fn perform(_world: &mut World, _id: NodeId, _key: Key, action: Self::Action<'_>) {
+        match action {}
+    }
+
+    fn respond(
+        world: &mut World,
+        id: NodeId,
+        key: Key,
+        client: GroupClient,
+        response: Option<GroupResponse>,
+    ) {
+        let request = &client.request;
+        match &response {
+            Some(response) if client_of(client.id) >= FIRST_READER => {
+                world.truth.on_position_shown(id, request, response);
+            }
+            Some(response) => world.check_group_answer(id, key, request, response),
+            None => {}
+        }
+        let response = response.unwrap_or_else(|| request.rejected(ErrorCode::NotCoordinator));
+        world.answer_group(id, client.id, client.number, response);
+    }
+}
+
+impl World {
+    fn answer_group(&mut self, id: NodeId, client: NodeId, number: u64, answer: GroupResponse) {
+        let answer = Box::new(answer);
+        self.send(id, client, None, Message::GroupAnswer { number, answer });
+    }
+
+    /// A client asks a group.
+    pub fn on_ask_group(&mut self, id: NodeId, client: NodeId, question: Question) {
+        let asker = self.groups.members.get(&client_of(client));
+        if asker.is_some_and(|member| question.number < member.newest_question) {
+            // A client that does not wait any more closes its connection, and the request with it. Kafka's
+            // protocols rely on that: a late first heartbeat would say that its member owns nothing.
+            return;
+        }
+        self.ask_shard(id, client, question, None);
+    }
+
+    /// A question reaches its shard. Offsets of a transaction come with their admission, and its number in the ledger.
+    pub fn ask_shard(
+        &mut self,
+        id: NodeId,
+        client: NodeId,
+        question: Question,
+        admitted: Option<(Admission, usize)>,
+    ) {
+        let Question { number, key, .. } = question;
+        let caller = Caller {
+            client_id: question.client_id.into(),
+            client_host: "/client".into(),
+            version: question.version,
+            fresh_id: self.uuid(),
+            topic_filter: None,
+        };
+        let waiting = GroupClient {
+            id: client,
+            number,
+            request: question.request.clone(),
+        };
+        let mut handled = Err(ErrorCode::NotCoordinator);
+        if self.broker(id).epoch.is_some() {
+            self.with_shard::<GroupShard>(id, key, |runtime, writer, cx| {
+                writer.admitted = admitted;
+                handled = runtime.handle(writer, cx, (&caller, &question.request), waiting);
+            });
+        }
+        if let Err(code) = handled {
+            self.answer_group(id, client, number, question.request.rejected(code));
+        }
+    }
+
+    /// Appends a marker to the groups' log through its shard, and returns the marker's offset.
+    ///
+    /// # Errors
+    /// The code for the transaction's coordinator.
+    pub fn mark_groups(
+        &mut self,
+        id: NodeId,
+        key: Key,
+        marker: Marker,
+    ) -> Result<Offset, ErrorCode> {
+        let mut appended = Err(ErrorCode::NotLeaderOrFollower);
+        self.with_shard::<GroupShard>(id, key, |runtime, writer, cx| {
+            if runtime.loaded_shard().is_some() {
+                appended = writer.world.append_marker(id, key, marker);
+            }
+            if let Ok(offset) = appended {
+                runtime.execute(writer, cx, |shard, step| {
+                    shard.on_marker(step, marker, offset + 1);
+                    Ok(())
+                });
+            }
+        });
+        appended
+    }
+
+    /// Tells the invariants about an appended record.
+    fn note_appended(&mut self, key: Key, offset: Offset, batch: u64, record: &Record) {
+        match record {
+            Record::OffsetCommit {
+                partition,
+                value: Some(value),
+                ..
+            } => self
+                .truth
+                .register
+                .on_appended(key, *partition, value.offset, offset, batch),
+            Record::ConsumerGroup {
+                part: ConsumerPart::Member(member, None),
+                ..
+            } => self.truth.owners.on_buried(member),
+            Record::OffsetCommit { .. }
+            | Record::ClassicGroup { .. }
+            | Record::ConsumerGroup { .. } => {}
+        }
+    }
+}
+
+fn decode(batch: &Batch) -> Vec<Record> {
+    let records = batch
+        .iter()
+        .map(|(key, value)| Record::decode(key, value.as_ref()));
+    let records = records.filter_map(|record| record.expect("the real code wrote it"));
+    records.collect()
+}
+
+/// The group that the batch ends. It goes on if a later record is about it, perhaps in the other protocol.
+fn ended(records: &[Record]) -> Option<u8> {
+    let mut last = None;
+    for record in records {
+        match record {
+            Record::ConsumerGroup {
+                group,
+                part: ConsumerPart::Metadata(value),
+            } => last = Some((group, value.is_some())),
+            Record::ClassicGroup { group, value } => last = Some((group, value.is_some())),
+            Record::ConsumerGroup { .. } | Record::OffsetCommit { .. } => {}
+        }
+    }
+    let (group, _) = last.filter(|(_, is_there)| !is_there)?;
+    group.trim_start_matches('g').parse().ok()
+}
+
+fn show(records: &[Record]) -> String {
+    let lines = records.iter().map(|record| match record {
+        Record::OffsetCommit {
+            group,
+            partition,
+            value,
+            ..
+        } => {
+            let offset = value.as_ref().map(|value| value.offset);
+            format!("{group} {partition} = {offset:?}")
+        }
+        Record::ClassicGroup { group, value } => {
+            let members = value.as_ref().map(|value| {
+                let members = value.members.iter();
+                let ids = members.map(|it| format!("{}:{:?}", it.member_id, it.assignment));
+                (value.generation, ids.collect::<Vec<_>>())
+            });
+            format!("{group} {members:?}")
+        }
+        Record::ConsumerGroup { group, part } => format!("{group} {part:?}"),
+    });
+    lines.collect::<Vec<_>>().join("; ")
+}
