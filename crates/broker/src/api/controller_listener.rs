@@ -418,11 +418,12 @@ fn deny(header: &RequestHeader) -> Reply {
 
 /// The caller may be a node with a wrong configuration, which this node's operator should see as well.
 fn warn_of_login(connection: &ConnectionContext) {
-    const REASON: &str = "it logs in, and this port takes no login: on a node, the first of controller.listener.names has \
-                          to be the listener with this port; a client needs another security.protocol";
+    const REASON: &str = "the caller uses SASL, but this listener does not; on a node, the first of \
+         controller.listener.names must be the listener with this port; a client needs \
+         another security.protocol";
     let peer = connection.peer.ip();
     if is_news(&peer.to_string(), REASON) {
-        warn!(listener = %connection.listener, %peer, reason = REASON, "a caller is refused");
+        warn!(listener = %connection.listener, %peer, reason = REASON, "rejected a caller");
     }
 }
 
